@@ -1,5 +1,11 @@
+/** These packages are ES modules or import one, which Jest supports only with an experimental flag of Node.js. */
+const ES_MODULES = "(@fastify/cookie|cookie|fast-check)/";
+
 const common = {
-  transform: { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] },
+  transform: {
+    [`\\.ts$|/node_modules/${ES_MODULES}`]: ["@swc/jest", { jsc: { target: "es2024" } }],
+  },
+  transformIgnorePatterns: [`/node_modules/(?!${ES_MODULES})`],
   // In Jest's sandbox, each lookup of a global is slow, and the simulations make millions.
   sandboxInjectedGlobals: ["Math"],
 };

@@ -11,8 +11,12 @@ updates:
       packages:
         patterns: ["*"]
     ignore:
-      # Later versions need more than Node.js 20.
-      - dependency-name: light-my-request
+      # Pulumi's SDK accepts only these major versions.
+      - dependency-name: typescript
+        update-types: [version-update:semver-major]
+      - dependency-name: google-protobuf
+        update-types: [version-update:semver-major]
+      # The types describe the oldest Node.js that `engines` allows.
       - dependency-name: "@types/node"
         update-types: [version-update:semver-major]
   - package-ecosystem: github-actions

@@ -21,7 +21,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # The tests of HTTPS compile Pebble.
       - uses: actions/setup-go@v6
         with:
@@ -46,7 +46,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - uses: pulumi/actions@v7
         with:
           pulumi-version: ${{ matrix.pulumi }}

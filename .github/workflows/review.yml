@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           # The cache would call pnpm before Corepack has provided it.
           package-manager-cache: false
       - name: Review

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type Docker from "dockerode";
-import { extract, type Headers } from "tar-stream";
+import { extract } from "tar-stream";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { hasProcesses } from "../../lib/engine/containerState";
@@ -82,7 +82,7 @@ async function readCopy({ Created, Id }: Docker.ContainerInfo, path: string) {
 function readSingleFile(archive: Buffer): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
     const entries = extract();
-    entries.once("entry", ({ type }: Headers, content: NodeJS.ReadableStream) => {
+    entries.once("entry", ({ type }, content) => {
       resolve(type === "file" ? buffer(content).then(String) : undefined);
     });
     entries.on("error", reject).on("finish", () => resolve(undefined));

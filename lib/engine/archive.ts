@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { pack } from "tar-stream";
 
 /**
@@ -5,13 +6,9 @@ import { pack } from "tar-stream";
  *
  * @param mode permissions of the file
  */
-export function archiveOf(
-  name: string,
-  text: string | Buffer,
-  mode = 0o644,
-): NodeJS.ReadableStream {
+export function archiveOf(name: string, text: string | Buffer, mode = 0o644): Readable {
   const archive = pack();
   archive.entry({ name, mode }, Buffer.from(text));
   archive.finalize();
-  return archive;
+  return Readable.from(archive);
 }

@@ -35,6 +35,7 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   const readable = new PassThrough();
   writable.pipe(stdin.on("error", () => undefined));
   stdout.pipe(readable, { end: false });
+  // @ts-expect-error Node.js accepts a pair of its own streams, but its types name only web streams.
   const socket = Duplex.from({ readable, writable });
   // Unlike a real socket, this stream emits an error when it is destroyed, even if no request listens any more.
   socket.on("error", () => undefined);

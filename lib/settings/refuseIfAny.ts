@@ -16,9 +16,5 @@ export function refuse(...problems: string[]): never {
 /** Like {@link refuse}, for a program that has already declared resources. */
 export function stopProgram(headline: string, problems: string[]): never {
   const lines = problems.join("\n").replaceAll("\n", "\n  ");
-  const error = new pulumi.RunError(`${headline}, because\n  ${lines}`);
-  // Pulumi formats the stack trace even though it does not show it. In Node.js 20, `util.inspect` then runs for 15 s
-  // and runs out of memory, because of a frame in `node_modules/@pulumi/resource.ts`.
-  error.stack = undefined;
-  throw error;
+  throw new pulumi.RunError(`${headline}, because\n  ${lines}`);
 }

@@ -18,7 +18,7 @@ const PASSES = 'test("one", () => {}); test("two", () => {});';
 const CONFIG = {
   displayName: "slow",
   runner: resolve("test/support/jest/runner.ts"),
-  transform: { "\\.ts$": [require.resolve("@swc/jest"), { jsc: { target: "es2022" } }] },
+  transform: { "\\.ts$": [require.resolve("@swc/jest"), { jsc: { target: "es2024" } }] },
 };
 
 let folder: string;

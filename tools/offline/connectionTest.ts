@@ -15,7 +15,7 @@ export async function passConnectionTest(serverPort: number): Promise<number> {
     const server = connect({ host: "127.0.0.1", port: serverPort, noDelay: true });
     client.on("error", () => server.destroy()).pipe(server);
     server.on("error", () => client.destroy()).on("end", () => client.end());
-    server.on("data", (frames) => {
+    server.on("data", (frames: Buffer) => {
       const isRefusal = frames.includes(CLOSE_CONNECTION);
       client.write(isRefusal ? Buffer.concat([frames, RESET_STREAM]) : frames);
     });

@@ -1,6 +1,5 @@
 // Runs before everything else, so older versions of Node.js must understand it too.
 const process = require("node:process");
-const { styleText } = require("node:util");
 
 // The plugins and the launcher are shell scripts. In WSL, the PATH also has the programs of Windows.
 if (process.platform === "win32") {
@@ -11,11 +10,9 @@ if (process.platform === "win32") {
   process.exit(1);
 }
 
-const [major, minor] = process.versions.node.split(".").map(Number);
-// Node.js 21 has `styleText` only from 21.7.
-if (major < 20 || (major === 20 && minor < 19) || !styleText) {
+if (parseInt(process.versions.node) < 26) {
   process.stderr.write(
-    `Node.js 20.19, 22 or newer is needed; this is ${process.version}. See https://nodejs.org/\n`,
+    `Node.js 26 or newer is needed; this is ${process.version}. See https://nodejs.org/\n`,
   );
   process.exit(1);
 }

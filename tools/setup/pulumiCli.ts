@@ -49,7 +49,7 @@ export const pulumiCli: SetupStep = {
     return findOnPath("go") ? [download, compile] : [download];
   },
   help:
-    "the download needs curl and access to get.pulumi.com; otherwise install Go 1.21 or newer " +
+    "the download needs curl and access to get.pulumi.com; otherwise install Go 1.27 or newer " +
     "(https://go.dev/dl/), so that the CLI can be compiled, then run the same command again",
 };
 

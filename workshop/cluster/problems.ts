@@ -17,10 +17,7 @@ type Problem = Promise<string | undefined>;
 export const formatNames = (members: { name: string }[]): string =>
   members.map(({ name }) => name).join(", ") || "no node";
 
-/**
- * Returns the body of a 200 response, otherwise undefined. Unlike `fetch` in Node.js 20, it notices a connection that
- * is closed at once.
- */
+/** Returns the body of a 200 response, otherwise undefined. Each call uses a new connection. */
 export async function fetchText(url: string): Promise<string | undefined> {
   try {
     const request = get(url, { agent: false, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { buildSync } from "esbuild";
 import { archiveOf } from "../../../lib/engine/archive";
+import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { LabCheckout } from "../../support/lab/checkout";
 import { EXCHANGES } from "../../support/traffic/exchanges";
 import { controlService } from "../../support/lab/faults";
@@ -56,6 +57,27 @@ function countReceived(key: string): Promise<number[]> {
   return Promise.all(counts);
 }
 const sum = (counts: number[]) => counts.reduce((total, count) => total + count);
+
+/** Runs the lab's application, connects, stops it, and only then sends a request. Prints the response. */
+const LATE_REQUEST = `
+const app = child_process.spawn("node", ["/opt/webapp/server.js"]);
+const isListening = () => fetch("http://127.0.0.1:3000/health").then(() => true, () => false);
+app.stdout.once("data", async () => {
+  const client = net.connect(3000, "127.0.0.1");
+  await events.once(client, "connect");
+  await isListening();
+  app.kill();
+  while (await isListening());
+  client.write("GET / HTTP/1.1\\r\\nHost: s1\\r\\n\\r\\n");
+  client.pipe(process.stdout);
+});`;
+
+// Node.js 26 would close such a connection, and HAProxy does not retry a POST.
+test("while the lab's application stops, it serves a connection that it has just accepted", async () => {
+  const { Image } = await lab.container("s1").inspect();
+  const command = ["docker", "run", "--rm", "--entrypoint=node", Image, "--eval", LATE_REQUEST];
+  expect(await spawnAsync(command)).toMatch(/^HTTP\/1.1 200 OK/);
+});
 
 describe("a request that reached a node", () => {
   const send = (method: string, path: string) =>

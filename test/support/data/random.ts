@@ -1,6 +1,6 @@
 /** The only source of random values in tests. They are the same in every run; the variable SEED selects others. */
 // eslint-disable-next-line no-restricted-imports
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const SEED = Number(process.env.SEED ?? 1);
 fc.configureGlobal({ seed: SEED });

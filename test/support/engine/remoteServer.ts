@@ -16,10 +16,10 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { findOnPath } from "../../../tools/setup/programs";
 
-/** The image does not install npm. The host's npm is mounted instead. */
+/** Debian's Node.js is too old, so the host's Node.js and npm are mounted. */
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update \\
- && apt-get install -y --no-install-recommends ca-certificates docker-cli git nodejs openssh-server \\
+ && apt-get install -y --no-install-recommends ca-certificates docker-cli git libatomic1 openssh-server \\
  && rm -rf /var/lib/apt/lists/* /etc/ssh/ssh_host_* \\
  && mkdir -p /run/sshd \\
  && ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/bin/npm \\
@@ -58,6 +58,7 @@ export function startServer(name: string, folder: string, port: number): () => v
   const npm = dirname(dirname(realpathSync(findOnPath("npm")!)));
   const mounts = [
     [folder, folder],
+    [process.execPath, "/usr/bin/node"],
     [npm, "/usr/lib/node_modules/npm"],
     ["/var/run/docker.sock", "/var/run/docker.sock"],
     ...INSTALLED.map((path) => [join(homedir(), path), join(home, path)]),

@@ -121,10 +121,11 @@ const sequence = (rounds: number): fc.Arbitrary<Sequence> =>
   });
 
 /** Generates the sequence for a seed. */
-export function sampleSequence(seed: number, rounds: number): Sequence {
+export async function sampleSequence(seed: number, rounds: number): Promise<Sequence> {
   // Hash the seed, because neighbouring seeds would start with similar values.
   const scattered = createHash("sha256").update(String(seed)).digest().readInt32BE();
-  return fc.sample(fc.noBias(sequence(rounds)), { seed: scattered, numRuns: 1 })[0];
+  const [sample] = await fc.sample(fc.noBias(sequence(rounds)), { seed: scattered, numRuns: 1 });
+  return sample;
 }
 
 /** Runs a sequence on a new site in a new stack, and removes both. @throws with the step that failed */

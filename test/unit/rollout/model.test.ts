@@ -228,11 +228,8 @@ test.each(Object.keys(STARTS) as Start[])("random changes of a site: %s", async 
   // Each starting state gets other cases.
   const seed = SEED * 100 + Object.keys(STARTS).indexOf(start);
   const faults: string[] = [];
-  for (const sample of fc.sample(anyCaseFrom(start), {
-    seed,
-    numRuns: CASES_PER_START,
-    unbiased: true,
-  })) {
+  const cases = await fc.sample(fc.noBias(anyCaseFrom(start)), { seed, numRuns: CASES_PER_START });
+  for (const sample of cases) {
     const found = await findFaults(sample);
     if (found.length > 0) faults.push(`${JSON.stringify(sample)}: ${found.join("; ")}`);
   }

@@ -1,6 +1,6 @@
 module pulumi-cli
 
-go 1.25.11
+go 1.27.0
 
 tool (
 	github.com/pulumi/pulumi/pkg/v3/cmd/pulumi

@@ -136,12 +136,18 @@ beforeAll(async () => {
 beforeEach(() => operator.reset());
 afterAll(() => operator.lab.remove());
 
-const sequences = [...REGRESSIONS, ...fc.sample(fc.array(step, STEPS), SEQUENCES)];
+async function expectInvariantAfter(steps: Action[]): Promise<void> {
+  for (const step of steps) await operator.runStep(step);
+  await operator.expectInvariant();
+}
 
-test.each(sequences.map((steps) => [steps]))(
+test.each(REGRESSIONS.map((steps) => [steps]))(
   "haproxy.cfg has exactly the running nodes after %j",
-  async (steps) => {
-    for (const step of steps) await operator.runStep(step);
-    await operator.expectInvariant();
-  },
+  expectInvariantAfter,
 );
+
+test.each([...Array(SEQUENCES).keys()])("and after random sequence %d", async (index) => {
+  const sequences = await fc.sample(fc.array(step, STEPS), { numRuns: SEQUENCES });
+  console.log(`random sequence ${index}: ${JSON.stringify(sequences[index])}`);
+  await expectInvariantAfter(sequences[index]);
+});

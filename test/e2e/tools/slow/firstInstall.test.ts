@@ -8,7 +8,7 @@ const NAME = `e2e-first-install-${process.pid}`;
 const checkout = resolve(__dirname, "../../../..");
 
 const PREPARE = `apt-get update
-apt-get install -y --no-install-recommends expect nodejs sudo
+apt-get install -y --no-install-recommends expect libatomic1 sudo
 useradd --create-home --groups sudo ada
 useradd --create-home --groups sudo bob
 echo ada:secret | chpasswd
@@ -46,6 +46,7 @@ beforeAll(async () => {
     "--cgroupns=host",
     "--volume=/sys/fs/cgroup:/sys/fs/cgroup",
     "--volume=/var/lib/docker",
+    `--volume=${process.execPath}:/usr/bin/node:ro`,
     `--volume=${checkout}:/checkout:ro`,
     BASE_IMAGE,
     "sleep",

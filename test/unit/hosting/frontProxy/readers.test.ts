@@ -61,8 +61,8 @@ function write(image: "nginx" | "caddy", routes: Route[], how: Style, extra = ""
 describe.each(["nginx", "caddy"] as const)("the reader of %s", (image) => {
   const routes = fc.array(route, { minLength: 1, maxLength: 5 });
 
-  test("finds exactly the upstreams, however they are written", () => {
-    fc.assert(
+  test("finds exactly the upstreams, however they are written", async () => {
+    await fc.assert(
       fc.property(routes, style, (written, how) => {
         const { upstreams } = readProxyConfig(write(image, written, how), "proxy");
         expect(upstreams).toMatchObject(written.map((one) => ({ ...one, names: ["shop.test"] })));
@@ -70,8 +70,8 @@ describe.each(["nginx", "caddy"] as const)("the reader of %s", (image) => {
     );
   });
 
-  test("lets the balancer replace a proxy only if all paths lead to one port of one service", () => {
-    fc.assert(
+  test("lets the balancer replace a proxy only if all paths lead to one port of one service", async () => {
+    await fc.assert(
       fc.property(route, fc.array(route, { maxLength: 2 }), style, (first, others, how) => {
         const model = write(image, [{ ...first, path: "" }, ...others], how);
         const isLikeFirst = ({ host, path, port }: Route) =>
@@ -82,8 +82,8 @@ describe.each(["nginx", "caddy"] as const)("the reader of %s", (image) => {
     );
   });
 
-  test("keeps a proxy with an unknown directive, and does not show its arguments", () => {
-    fc.assert(
+  test("keeps a proxy with an unknown directive, and does not show its arguments", async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^x[a-z_]{1,9}$/), style, (name, how) => {
         const model = write(image, [{ host: "web", port: 80, path: "" }], how, `${name} secret`);
         const { extras } = readProxy(model, "proxy")!;
@@ -106,8 +106,8 @@ const garbage = fc
 
 test.each(Object.keys(FILES) as Image[])(
   "no text makes the reader of %s fail, or counts as safe without an upstream",
-  (image) => {
-    fc.assert(
+  async (image) => {
+    await fc.assert(
       fc.property(garbage, garbage, (text, included) => {
         const model = toModel(image, text, included);
         const { obstacles, upstreams } = readProxyConfig(model, "proxy");

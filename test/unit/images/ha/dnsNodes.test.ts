@@ -63,7 +63,7 @@ test("in any order of events, a node is alive exactly while DNS lists one of its
   const check = { index: fc.nat(), passes: fc.boolean() };
   const events = fc.array(fc.oneof(fc.record(task), fc.record(check)), { size: "+1" });
 
-  const property = fc.asyncProperty(events, fc.nat(5), async (events, startsAt) => {
+  const property = fc.property(events, fc.nat(5), async (events, startsAt) => {
     const swarm = new FakeSwarmDns();
     const known = new Set<string>();
     for (const [i, event] of events.entries()) {

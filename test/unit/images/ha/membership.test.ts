@@ -88,7 +88,7 @@ test("a manually added node gets its new address from gossip", () => {
   expect(nodes).toEqual([moved]);
 });
 
-test("with any members, declared nodes keep their addresses, and all other nodes are valid", () => {
+test("with any members, declared nodes keep their addresses, and all other nodes are valid", async () => {
   const text = fc.oneof(fc.constantFrom("s1", "s2", "s9", "a b", ""), fc.string());
   const address = fc.constantFrom(s1.address, s2.address, s9.address, "10.0.0.235", "10.9.9.9", "");
   const status = fc.constantFrom<Member["status"]>("alive", "leaving", "left", "failed");
@@ -99,7 +99,7 @@ test("with any members, declared nodes keep their addresses, and all other nodes
     origin: text,
     role: fc.constantFrom("backend", "balancer", ""),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyMember), fc.subarray([s1, s2, s9]), (members, current) => {
       const nodes = decideNodes({ declaration, members, current, down: new Set() });
       const isDeclared = (node: ProxyNode) =>

@@ -1,4 +1,5 @@
-import { connect, type AddressInfo } from "node:net";
+import { once } from "node:events";
+import { connect, type AddressInfo, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { createApp } from "../../../../images/webapp/src/app";
 import { hueOf } from "../../../../images/webapp/src/page";
@@ -128,15 +129,18 @@ test("POST /delay delays later responses, but not the health check", async () =>
   await setDelay('{"delay":0}');
 });
 
-test("while the application stops, it still serves requests on open connections", async () => {
+// Whether a connection without any data survives depends on the version of Node.js, so traffic.test.ts tests that in the image.
+test("while the application stops, it still serves a request that has begun to arrive", async () => {
   const stopping = createApp({ host: "s1", tag: "s1", ip: "10.0.0.1" });
   await stopping.listen({ host: "127.0.0.1", port: 0 });
-  const accepted = new Promise((resolve) => stopping.server.once("connection", resolve));
+  const accepted = once(stopping.server, "connection");
   const client = connect((stopping.server.address() as AddressInfo).port, "127.0.0.1");
-  await accepted;
+  client.write("GET / HTTP/1.1\r\n");
+  const [socket] = (await accepted) as [Socket];
+  while (socket.bytesRead === 0) await new Promise(setImmediate);
   const closed = stopping.close();
   while (stopping.server.listening) await new Promise(setImmediate);
-  client.write("GET / HTTP/1.1\r\nHost: s1\r\n\r\n");
+  client.write("Host: s1\r\n\r\n");
   const response = await text(client);
   expect(response).toMatch(/^HTTP\/1.1 200 OK\r\n/);
   expect(response).toMatch(/^connection: close\r$/im);

@@ -306,7 +306,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
   expect(findProblems(declared(change), { ...bare, ...host })).toEqual(problems);
 });
 
-test("the lab's own network, names and ports are never a conflict", () => {
+test("the lab's own network, names and ports are never a conflict", async () => {
   const labObjects = fc.record({
     subnet: fc.constantFrom("10.20.30.0/24", "10.20.0.0/16", "172.16.0.0/12"),
     name: fc.constantFrom("x-ha", "x-s1", "x-s2", "other"),
@@ -317,7 +317,7 @@ test("the lab's own network, names and ports are never a conflict", () => {
       }),
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(labObjects, ({ subnet, name, ports }) => {
       const host = {
         ...bare,

@@ -1,4 +1,4 @@
-import { pack, type Headers } from "tar-stream";
+import { pack, type Header } from "tar-stream";
 import { hasFilesAt } from "../../../../lib/engine/imageFiles";
 
 const mockContainer = { getArchive: jest.fn(), remove: jest.fn() };
@@ -7,9 +7,11 @@ jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({ createContainer: async () => mockContainer }),
 }));
 
-const FOLDER: Headers = { name: "node_modules/", type: "directory" };
+type Entry = Partial<Header> & Pick<Header, "name">;
 
-test.each<[string, Headers[] | undefined, boolean]>([
+const FOLDER: Entry = { name: "node_modules/", type: "directory" };
+
+test.each<[string, Entry[] | undefined, boolean]>([
   ["nothing", undefined, false],
   ["an empty folder", [FOLDER], false],
   ["a package", [FOLDER, { name: "node_modules/express/", type: "directory" }], true],

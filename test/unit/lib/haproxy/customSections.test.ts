@@ -207,7 +207,7 @@ describe("reformatting a file", () => {
     };
   }
 
-  test("changes neither the position nor the classification of any rule", () => {
+  test("changes neither the position nor the classification of any rule", async () => {
     const property = fc.property(file, ({ first, paragraphs, styles, encoding, hasPassword }) => {
       const lines = [first, ...paragraphs].flatMap((paragraph) => paragraph.split("\n"));
       const conventional = lines.map((line) =>
@@ -222,6 +222,6 @@ describe("reformatting a file", () => {
         summarize(place(conventional.join("\n"), hasPassword)),
       );
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 });

@@ -26,11 +26,11 @@ test("the addresses of the nodes begin at .11 and skip .42, the balancer's addre
   ]);
 });
 
-test("in every subnet, no address is used twice", () => {
+test("in every subnet, no address is used twice", async () => {
   const subnets = fc
     .record({ prefix: fc.integer({ min: 20, max: 26 }), base: fc.nat(2 ** 32 - 1) })
     .map(({ prefix, base }) => new Netmask(`${long2ip(base)}/${prefix}`));
-  fc.assert(
+  await fc.assert(
     fc.property(subnets, (subnet) => {
       const plan = planAddresses(subnet.toString());
       const nodes = Array.from({ length: plan.mostNodes }, (_, i) => plan.node(i + 1));

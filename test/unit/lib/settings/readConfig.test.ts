@@ -284,8 +284,8 @@ const text = fc.oneof(
   fc.nat(20_000).map((length) => "x".repeat(length)),
 );
 
-test("every value is accepted, or refused with a message that says what is expected", () => {
-  fc.assert(
+test("every value is accepted, or refused with a message that says what is expected", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.constantFrom(...Object.keys(DEFAULTS)), text), (change) => {
       setKeys(change);
       try {

@@ -65,13 +65,13 @@ test("the gap in the samples during an update does not count as a quiet period",
   expect(decideNodeCount(samples, rule)).toBe(3);
 });
 
-test("no node is removed while the load rises", () => {
+test("no node is removed while the load rises", async () => {
   const sales = fc.record({
     quietSeconds: fc.integer({ min: 1, max: 60 }),
     growth: fc.double({ min: 0.01, max: 5, noNaN: true }),
     start: fc.integer({ min: 3, max: 10 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sales, ({ quietSeconds, growth, start }) => {
       const loads = Array.from({ length: 120 }, (_, second) =>
         Math.max(0, growth * (second + 1 - quietSeconds)),
@@ -87,8 +87,8 @@ test("with a load that only fluctuates, nodes are removed soon after the window"
   expect(run(rule, fluctuating, 9).at(-1)).toBe(2);
 });
 
-test("with any load, the number of nodes stays between min and max", () => {
-  fc.assert(
+test("with any load, the number of nodes stays between min and max", async () => {
+  await fc.assert(
     fc.property(rules, fc.array(loads, { minLength: 1, maxLength: 100 }), (rule, loads) => {
       for (const nodes of run(rule, loads, rule.min)) {
         expect(nodes).toBeGreaterThanOrEqual(rule.min);
@@ -98,8 +98,8 @@ test("with any load, the number of nodes stays between min and max", () => {
   );
 });
 
-test("with a constant load, the number of nodes does not oscillate", () => {
-  fc.assert(
+test("with a constant load, the number of nodes does not oscillate", async () => {
+  await fc.assert(
     fc.property(rules, loads, fc.integer({ min: 0, max: 50 }), (rule, load, extra) => {
       const start = Math.min(rule.max, rule.min + extra);
       const counts = run(rule, Array<number>(300).fill(load), start);
@@ -113,8 +113,8 @@ test("with a constant load, the number of nodes does not oscillate", () => {
   );
 });
 
-test("more load never means fewer nodes", () => {
-  fc.assert(
+test("more load never means fewer nodes", async () => {
+  await fc.assert(
     fc.property(rules, loads, loads, fc.integer({ min: 0, max: 50 }), (rule, a, b, extra) => {
       const nodes = Math.min(rule.max, rule.min + extra);
       const less = Math.min(a, b);

@@ -147,7 +147,7 @@ test("long texts of several stacks fit into a comment on GitHub, and all blocks 
   expect(text.match(/^`{3,}/gm)).toHaveLength(18);
 });
 
-test("users' text adds no markup, link or mention", () => {
+test("users' text adds no markup, link or mention", async () => {
   const pieces = ["`", "```", "\n", " ", "<img src=x>", "</details>", "[a](b)", "@team", "#1"];
   const more = ["*", "_", "~~", "https://a.example", "www.a.example", "\\", "&lt;", "# ", "a", "."];
   const texts = fc.array(fc.constantFrom(...pieces, ...more)).map((parts) => parts.join(""));
@@ -165,7 +165,7 @@ test("users' text adds no markup, link or mention", () => {
     expect(listTags(outsideOfCode)).toEqual(expected);
     expect(outsideOfCode).not.toMatch(/@team|#1|www\./);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test("the repair of a broken base counts as a change, and claims no effect", () => {

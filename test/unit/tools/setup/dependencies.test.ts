@@ -98,11 +98,11 @@ test("after a kill between npm and the last link, the next start only adds the l
 });
 
 test("an old version of Node.js is refused", () => {
-  const versions = "Object.defineProperty(process, 'versions', { value: { node: '18.20.4' } })";
+  const versions = "Object.defineProperty(process, 'versions', { value: { node: '24.16.0' } })";
   const old = `--import=data:text/javascript,${encodeURIComponent(versions)}`;
   const args = [old, "tools/pulumi/bin/scaling-lab", "version"];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  expect(stderr).toMatch(/^Node.js 20.19, 22 or newer is needed/);
+  expect(stderr).toMatch(/^Node.js 26 or newer is needed/);
   expect(status).toBe(1);
 });
 
