@@ -435,6 +435,6 @@ describe("after a change of the registry's password", () => {
     ],
   ])("the change that a service needs: %s", async (_what, olds, change, kind) => {
     const news = { ...inputs, ...change };
-    expect(await swarmService.diff!(olds as never, news as never)).toMatchObject({ spec: kind });
+    expect(await swarmService.diff!(olds as never, news)).toMatchObject({ spec: kind });
   });
 });
