@@ -323,6 +323,46 @@ describe("if the remote branch does not continue the server's commits", () => {
     expect(runDeploy(git("shop", "rev-parse", "HEAD")).output).toMatch(/^Deploying \w+, "third"/);
   });
 
+  const readRemoteTip = () => git("shop", "rev-parse", "HEAD");
+
+  onLinux.each(CASES.filter(({ problem }) => problem === WITHDRAWN))(
+    "$name: a named commit fails too, until the remedy has run",
+    ({ steps, log }) => {
+      for (const step of steps) step();
+      const refusal = runDeploy(readRemoteTip());
+      expect(refusal.output).toMatch(WITHDRAWN);
+      expect(refusal.output).toMatch(/\nNothing was deployed\.\n$/);
+      expect(refusal.status).toBe(1);
+
+      const [remedy] = /^ {2}git .*/m.exec(refusal.output)!;
+      expect(runOnServer("-c", remedy).status).toBe(0);
+      expect(runDeploy(readRemoteTip()).output).toMatch(/started\n$/);
+      expect(git("server", "log", "--format=%s").replaceAll("\n", " ")).toBe(log);
+    },
+  );
+
+  onLinux("an old job does not bring a withdrawn commit back", () => {
+    const second = readRemoteTip();
+    withdraw();
+    git("server", "fetch");
+    git("server", "reset", "--keep", "@{upstream}");
+    const { output, status } = runDeploy(second);
+    expect(output).toContain(`A force push has removed ${second} from origin/main`);
+    expect([status, deployed()]).toEqual([1, "first"]);
+  });
+
+  onLinux.each([
+    ["a commit that was never pushed", [commitOnServer]],
+    ["a detached HEAD", [() => git("server", "switch", "--detach"), () => push("third")]],
+    ["a branch that it has pruned", [rename, () => git("server", "fetch", "--prune")]],
+    ["a shallow history", [() => cloneAgain("--depth=1"), () => push("third")]],
+  ])("a named commit deploys if the server's clone has %s", (_what, steps) => {
+    for (const step of steps) step();
+    const { output, status } = runDeploy(readRemoteTip());
+    expect(output).toMatch(/started\n$/);
+    expect(status).toBe(0);
+  });
+
   onLinux("an unreachable remote is not taken for a deleted branch", () => {
     rmSync(at("shop"), { recursive: true });
     const { status, output } = runDeploy();
@@ -529,15 +569,18 @@ describe("a restricted key", () => {
     expect(deployed()).toBe("first");
   });
 
-  onLinux("repeats an old job, even if the branch no longer has its commit", async () => {
+  onLinux("repeats an old job, unless a force push has removed what serves", async () => {
     push("second");
     const second = readTip();
     push("third");
     await requestDeployment(readTip());
     expect((await requestDeployment(second)).status).toBe(0);
     git("shop", "reset", "--quiet", "--hard", "HEAD~2");
-    expect((await requestDeployment(second)).status).toBe(0);
-    expect(deployed()).toBe("third");
+    for (const revision of [second, readTip()]) {
+      const { output, status } = await requestDeployment(revision);
+      expect(output).toContain("git reset --keep '@{upstream}'");
+      expect([status, deployed()]).toEqual([1, "third"]);
+    }
   });
 
   onLinux.each([
