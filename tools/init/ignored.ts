@@ -7,7 +7,7 @@ import { PROJECT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
-import { isDataFolder, listWrittenFolders } from "../../hosting/checks/writtenFolders";
+import { isData, listIgnoreLines, listWrittenPaths } from "../../hosting/checks/writtenPaths";
 import { STATE } from "../setup/paths";
 
 /** Lines that keep the state and its secrets out of git. */
@@ -77,8 +77,8 @@ export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, str
   if (ignored.size === 1 && !hasOwnFolder) {
     add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
   }
-  for (const folder of listWrittenFolders(app).filter(isDataFolder)) {
-    add(findIgnoreFile(folder.files), [folder.path]);
+  for (const written of listWrittenPaths(app).filter(isData)) {
+    add(findIgnoreFile(written.files), listIgnoreLines(written));
   }
   const appFolder = hasOwnFolder ? ".." : ".";
   if (hasUndecidedEnvFile(appFolder)) add(join(appFolder, ".gitignore"), ["/.env"]);

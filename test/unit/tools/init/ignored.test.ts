@@ -2,9 +2,15 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import type { Service } from "../../../../hosting/compose/model";
-import { isDataFolder, listWrittenFolders } from "../../../../hosting/checks/writtenFolders";
+import {
+  isData,
+  listWrittenPaths,
+  listWrittenPathWarnings,
+} from "../../../../hosting/checks/writtenPaths";
+import type { DeclaredLab } from "../../../../lib/checks/host";
 import { digestFiles } from "../../../../lib/engine/buildFiles";
 import { STRAY_FILES } from "../../../../lib/engine/strayFiles";
 import { listIgnored } from "../../../../tools/init/ignored";
@@ -110,7 +116,7 @@ test.each<[string, string, Record<string, string>, boolean | undefined]>([
   ["it is outside", "../uploads", {}, undefined],
 ])("a folder that a service writes is data if %s", (_, folder, files, expected) => {
   for (const [path, text] of Object.entries(files)) write(path, text);
-  expect(listWrittenFolders(mounting(".", folder)).map(isDataFolder)).toEqual(
+  expect(listWrittenPaths(mounting(".", folder)).map(isData)).toEqual(
     expected === undefined ? [] : [expected],
   );
 });
@@ -119,7 +125,67 @@ test("a folder whose files are in git is source code", () => {
   write("src/deep/main.py");
   write("uploads/deep/.gitkeep");
   execFileSync("git", ["add", "."]);
-  expect(listWrittenFolders(mounting(".", "src", "uploads")).map(({ path }) => path)).toEqual([
+  expect(listWrittenPaths(mounting(".", "src", "uploads")).map(({ path }) => path)).toEqual([
     "uploads",
   ]);
+});
+
+describe("a SQLite database", () => {
+  function addRow(path: string): DatabaseSync {
+    mkdirSync(dirname(path), { recursive: true });
+    const database = new DatabaseSync(path);
+    database.exec(
+      "PRAGMA journal_mode=WAL; CREATE TABLE IF NOT EXISTS t (n); INSERT INTO t VALUES (1)",
+    );
+    return database;
+  }
+  const listWarnings = (app: ReturnType<typeof mounting>) =>
+    listWrittenPathWarnings({ topology: { app } } as unknown as DeclaredLab);
+
+  test.each([
+    ["is mounted itself", ".", "app/db.sqlite3", "app/db.sqlite3"],
+    ["is mounted itself, with any name", ".", "app/store", "app/store"],
+    ["is in the mounted build context", ".", ".", "db.sqlite3"],
+    ["is in mounted source code", ".", "app", "app/instance/shop.db"],
+    ["is in a build context below the mount", "app", ".", "app/shop.db"],
+  ])("that %s changes no image after init", (_, context, mount, path) => {
+    write("app/main.py");
+    write(join(context, "Dockerfile"), "FROM x\nCOPY . .\n");
+    execFileSync("git", ["add", "."]);
+    addRow(path).close();
+    const app = mounting(context, mount);
+    const ignoreFile = join(context, ".dockerignore");
+    const line = relative(context, path);
+    expect(listWarnings(app)).toEqual([
+      expect.stringContaining(`add these two lines to ${ignoreFile}: ${line} and ${line}-*`),
+    ]);
+
+    write(ignoreFile, listIgnored(app).get(ignoreFile)!.join("\n"));
+    const files = { folder: context, dockerfile: join(context, "Dockerfile") };
+    const digest = digestFiles(files);
+    const database = addRow(path);
+    expect(digestFiles(files)).toBe(digest);
+    database.close();
+    expect(digestFiles(files)).toBe(digest);
+    expect(listWarnings(app)).toEqual([]);
+  });
+
+  test("counts before its first table", () => {
+    write("db.sqlite3");
+    expect(listWrittenPaths(mounting(".", "db.sqlite3")).map(isData)).toEqual([true]);
+  });
+
+  test("that git tracks stays in the image, and is reported only if it is mounted itself", () => {
+    addRow("fixtures/test.db").close();
+    execFileSync("git", ["add", "."]);
+    expect(listWrittenPaths(mounting(".", "."))).toEqual([]);
+    expect(listWrittenPaths(mounting(".", "fixtures/test.db")).map(isData)).toEqual([false]);
+  });
+
+  test("is not confused with other files that git does not track", () => {
+    write("settings.py", "DEBUG = False");
+    write("empty.py");
+    write("Thumbs.db", "pictures");
+    expect(listWrittenPaths(mounting(".", ".", "settings.py", "empty.py"))).toEqual([]);
+  });
 });
