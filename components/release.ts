@@ -13,6 +13,8 @@ export interface RecordReleaseArgs {
   imageName?: string;
   /** Ids of the images that the site has built. Each is removed once no version needs it. */
   built?: pulumi.Output<string>[];
+  /** What this update changes that a rollback would not undo. */
+  changes?: ReleaseInputs["__changes"];
   /** The resource that is complete when the site serves. */
   serving: pulumi.Resource;
   /** Other resources in the network, if the site has them. */
@@ -30,9 +32,15 @@ export function recordRelease(
   args: RecordReleaseArgs,
   opts: pulumi.ResourceOptions,
 ): pulumi.Resource {
-  const { version, imageName, built, serving, others, network, identity } = args;
+  const { version, imageName, built, changes, serving, others, network, identity } = args;
   const { image, ...settings } = version;
-  const release = { image, __settings: settings, __imageName: imageName, __built: built };
+  const release = {
+    image,
+    __settings: settings,
+    __imageName: imageName,
+    __built: built,
+    __changes: changes,
+  };
 
   // `Release` remembers the versions that have served, for `rollback`. A site inside a user's Pulumi program gets no
   // `Release`, because that user rolls back by reverting the program in git.

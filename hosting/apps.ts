@@ -1,4 +1,5 @@
 /** Reads the user's application: a folder with a Dockerfile, a compose file or an image. */
+import * as pulumi from "@pulumi/pulumi";
 import { buildComposeApp, openComposeFile } from "./compose/app";
 import { imageProjectOf } from "./compose/volumeRecord";
 import { countReplicas, listServiceDependencies } from "./compose/model";
@@ -13,9 +14,38 @@ import { formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig"
 import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { formatUnset } from "../lib/settings/hints";
+import type { StackState } from "../lib/state/stackState";
+import { readDeployedProject } from "./release/record";
+import { findDeployedProject } from "./state";
 
 /** A service that runs on nodes, with the settings that apply to it. */
 export type AppService = Pick<Backend, "config" | "app">;
+
+/**
+ * Like {@link readApps}. A rollback must work although a hurried fix has left a mistake in the compose file, so it then
+ * uses the file as it was released. That is only a fallback, because users restore an earlier port in the file.
+ */
+export function readAppsForUpdate(
+  config: LabConfig,
+  state: StackState,
+): ReturnType<typeof readApps> {
+  const project = findDeployedProject(state);
+  try {
+    return readApps(config, project);
+  } catch (error) {
+    const canFallBack = config.rollback && project && error instanceof pulumi.RunError;
+    const released = canFallBack && readDeployedProject(state, project)?.released;
+    const file = findComposeFile(config.app);
+    if (!released || !file) throw error;
+    const mistake = error.message.replace(/^.*\n\s*/, "");
+    const warning = `${mistake}\nThe rollback uses the compose file as it was last released.`;
+    const [appService] = released.nodeServices;
+    return buildApps(
+      { ...config, appService },
+      { file, model: released.model, warnings: [warning] },
+    );
+  }
+}
 
 /**
  * Reads the configured application: first the web service, then the services in `routes`. Among the routed services,
@@ -29,8 +59,7 @@ export function readApps(
   deployedProject?: string,
 ): [main: AppService, ...others: AppService[]] {
   const file = findComposeFile(config.app);
-  const names = Object.keys(config.routes);
-  if (!file && names.length > 0) {
+  if (!file && Object.keys(config.routes).length > 0) {
     refuse(
       formatInvalidSetting(
         config,
@@ -40,7 +69,14 @@ export function readApps(
     );
   }
   if (!file) return [{ config, app: addNodeModel(config, readApp(config)) }];
-  const opened = openComposeFile(file, config.appProject, deployedProject);
+  return buildApps(config, openComposeFile(file, config.appProject, deployedProject));
+}
+
+function buildApps(
+  config: LabConfig,
+  opened: ReturnType<typeof openComposeFile>,
+): ReturnType<typeof readApps> {
+  const names = Object.keys(config.routes);
   const { services } = opened.model;
   const main = { config, app: buildServiceApp(config, opened, false) };
   const { frontProxies = {}, service } = main.app.compose!;

@@ -51,6 +51,8 @@ export interface SurgeInputs {
   /** Set if Pulumi adopts the containers that were started in place, instead of creating them again. */
   isAdopted?: true;
   lastCheck?: PassedCheck;
+  /** How long a new version may return errors at least before stop-first rejects it; absent if it gets the whole timeout. */
+  patienceMs?: number;
   warning?: string;
   pendingEdit?: PendingEdit;
   /** See `RolloutPlan`. */
@@ -125,8 +127,10 @@ export type GuardRequest = pulumi.Unwrap<GuardInputs> & { id?: string };
 export const WITH_ERRORS = " with errors";
 
 /** Identifies a service among all sites of a program. */
-export const serviceKeyOf = ({ balancer, __suffix: suffix = "" }: StepProperties) =>
-  balancer + suffix;
+export const serviceKeyOf = ({
+  balancer,
+  __suffix: suffix = "",
+}: Pick<StepProperties, "balancer" | "__suffix">) => balancer + suffix;
 
 /** Name of a node's container, or of another container of the site. */
 export const containerNameOf = ({ balancer }: Pick<StepProperties, "balancer">, node: string) =>

@@ -8,7 +8,7 @@ import type { StackState } from "../lib/state/stackState";
 import { findPendingEdit } from "./checks/pendingEdit";
 import { groupCountOf } from "./checks/planSpares";
 import type { PassedCheck, PendingEdit } from "./inputs";
-import { readySeconds } from "./readySeconds";
+import { choosePatience, readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
   BackendFindings,
@@ -19,6 +19,8 @@ export interface RolloutPlan extends Pick<
   /** How the balancer reaches the nodes and checks their health. */
   app: Pick<App, "currentPort" | "hasAgent" | "health" | "port">;
   lastCheck?: PassedCheck;
+  /** See `SurgeInputs`. */
+  patienceMs?: number;
   pendingEdit?: PendingEdit;
   /** Clauses on what the update takes from the previous version before the rollout; absent if there is nothing. */
   outages?: string[];
@@ -50,6 +52,7 @@ export function planRollout(
     suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
     lastCheck: findLastCheck(recorded, backend.nodes[0].name),
+    patienceMs: choosePatience(backend.config, recorded.startTimes?.[backend.nodes[0].name]),
     pendingEdit: findPendingEdit(topology, recorded),
     balancer: topology.balancer.containerName,
     originalContainers,

@@ -32,6 +32,7 @@ import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 import { writeStackConfig } from "./stack/stackConfig";
 import { rejectedLogOf } from "../rollout/resources/rejectedLog";
+import { unreleasedTagOf } from "../hosting/resources/servingTags";
 import { listRecordedTags } from "../rollout/resources/release";
 
 type Print = (line: string) => void;
@@ -88,8 +89,9 @@ export async function clean(
   const { base, ha } = imageNames({ namePrefix: "", stack: stack.name });
   // After a rollback, only the release resource records the application's images.
   const versions = [...(await listVersionTags(state)), ...(await listRolledBackImages(state))];
+  const unreleased = state.services ? images.map(unreleasedTagOf) : [];
   let isShared = false;
-  for (const tag of [...versions, ...images]) {
+  for (const tag of [...versions, ...unreleased, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
     if (isShared && tag.endsWith(base)) continue;
     const removal = await removeImage(tag);

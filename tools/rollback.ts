@@ -7,11 +7,12 @@ import { DURING_ROLLBACK } from "../lib/settings/exposedState";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { listChanged } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
-import { releasedImagesOf } from "../lib/state/versions";
+import { currentVersionOf, releasedImagesOf } from "../lib/state/versions";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { listChoices, listEarlierPorts, type Change, type Choice } from "./rollback/choices";
+import { decideDefault, explainRefusal } from "./rollback/defaultChoice";
 import { findRemovedImages, isAvailable, refuseIfRemoved } from "./rollback/removedImages";
 import { inspectLab, toShortId } from "./site/inventory";
 import { isLocked } from "./stack/lock";
@@ -24,6 +25,9 @@ import { formatTable } from "./cli/table";
 
 const DATA_NOTE =
   "Database migrations and other changes to the data stay. If the earlier version\ncannot use the current data, it fails to start or returns errors.";
+
+const STAY_NOTE =
+  "The newest version has not been released, and the nodes still have the last\ngood release. There is nothing to undo.";
 
 /** On a Swarm, only the registry may have the image. */
 async function readBuildTime(id: string): Promise<Date | undefined> {
@@ -47,11 +51,13 @@ async function formatChanges(changes: Change[]): Promise<string> {
 }
 
 /**
- * Lets the user choose one of several versions. The default is the newest.
+ * Lets the user choose a version.
  *
  * @param removed ids of the images that the engine no longer has
+ * @param hasDefault whether an empty answer takes the first version
+ * @returns undefined if the user has chosen none
  */
-async function choose(versions: Choice[], removed: Set<string>): Promise<Choice> {
+async function choose(versions: Choice[], removed: Set<string>, hasDefault: boolean) {
   const rows = versions.flatMap(({ changes }, i) =>
     changes.map(async ({ service = "", to }, j) => [
       j === 0 ? String(i + 1) : "",
@@ -59,7 +65,8 @@ async function choose(versions: Choice[], removed: Set<string>): Promise<Choice>
     ]),
   );
   console.log(formatTable(["", "version"], await Promise.all(rows)).join("\n"));
-  const answer = (await promptUser("Roll back to which version? [1] ")) || "1";
+  const answer = await promptUser(`Roll back to which version? [${hasDefault ? 1 : "none"}] `);
+  if (!answer) return hasDefault ? versions[0] : undefined;
   const chosen = versions[Number(answer) - 1];
   if (chosen) return chosen;
   throw new Error(`got ${answer}, expected a number from 1 to ${versions.length}`);
@@ -114,27 +121,78 @@ async function isForward({ changes }: Choice): Promise<boolean> {
   return (await Promise.all(changes.map(isNewer))).every(Boolean);
 }
 
+/** Pins the version that serves, so that a second rollback goes further back. That needs no update. */
+function stay(stack: Stack, { release }: HostingState, hasEarlier: boolean): void {
+  writeStackConfig(stack.name, "rollback", JSON.stringify(currentVersionOf(release!)));
+  if (hasEarlier) console.log("To go further back, run this command again.");
+  console.log(formatPinNotice(stack));
+}
+
+const formatPinNotice = ({ name }: Stack) =>
+  `The site stays on this version. To deploy the application again, run:\n\n  ${commandToLeaveRollback(name)}`;
+
 async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   // A rollback or an update that was killed has left its lock.
   if (isLocked(stack.name)) await repair(stack);
   const state = await stack.readState();
   const choices = listChoices(state, await inspectLab(stack.name, state));
+  const isPinned = stack.readSetting("rollback") !== undefined;
+  const byDefault = decideDefault(state, choices, isPinned);
+  if (byDefault.kind === "stay") console.log(STAY_NOTE);
+  if (byDefault.kind === "refuse") console.log(explainRefusal(byDefault.changes, stack.name));
+
+  const removed = await findRemovedImages(choices, state);
+  const isAnyAvailable = choices.some((choice) => isAvailable(choice, removed));
+  const canChoose = isAnyAvailable && !isConfirmed && process.stdin.isTTY;
+  const choice =
+    byDefault.kind === "restore"
+      ? await chooseEarlier(stack, choices, removed, { canChoose, isConfirmed })
+      : canChoose && (await choose(choices, removed, false));
+  if (choice) return restore(stack, state, choice, { isAnyAvailable, isConfirmed, removed });
+  if (byDefault.kind === "stay") {
+    stay(stack, state, choices.length > 0);
+    return 0;
+  }
+  const hint = `To restore an earlier image anyway, choose it in a terminal:\n\n  npx scaling-lab rollback --stack ${stack.name}`;
+  console.log(`Nothing was changed.${isAnyAvailable && !canChoose ? ` ${hint}` : ""}`);
+  return 1;
+}
+
+/** @throws Error if there is no earlier version */
+async function chooseEarlier(
+  stack: Stack,
+  choices: Choice[],
+  removed: Set<string>,
+  { canChoose, isConfirmed }: { canChoose: boolean; isConfirmed: boolean },
+): Promise<Choice | undefined> {
   if (choices.length === 0) {
     throw new Error(
       `stack ${stack.name} has no previous version: only one version has served, and the nodes still have its image`,
     );
   }
-  const hint = commandToLeaveRollback(stack.name);
   if (isConfirmed && stack.readSetting("rollback") && (await isForward(choices[0]))) {
     throw new Error(
       `stack ${stack.name} is already rolled back, and the next version in its history is a newer one; ` +
-        `to choose a version, leave out --yes, or deploy the current files with: ${hint}`,
+        `to choose a version, leave out --yes, or deploy the current files with: ${commandToLeaveRollback(stack.name)}`,
     );
   }
-  const removed = await findRemovedImages(choices, state);
-  const isAnyAvailable = choices.some((choice) => isAvailable(choice, removed));
-  const hasChoice = choices.length > 1 && isAnyAvailable && !isConfirmed && process.stdin.isTTY;
-  const { version, changes } = hasChoice ? await choose(choices, removed) : choices[0];
+  return canChoose && choices.length > 1 ? choose(choices, removed, true) : choices[0];
+}
+
+interface RestoreOptions {
+  isAnyAvailable: boolean;
+  isConfirmed: boolean;
+  /** Ids of the images that the engine no longer has. */
+  removed: Set<string>;
+}
+
+async function restore(
+  stack: Stack,
+  state: HostingState,
+  { changes, version }: Choice,
+  { isAnyAvailable, isConfirmed, removed }: RestoreOptions,
+): Promise<number> {
+  const hint = commandToLeaveRollback(stack.name);
   refuseIfRemoved(version, removed, {
     web: state.services?.web,
     deployCommand: stack.readSetting("rollback") ? hint : `npx pulumi up --stack ${stack.name}`,
@@ -168,14 +226,14 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   console.log(`\nRolled back:${await formatChanges(done)}`);
   const unrestored = listUnrestored(await stack.readState());
   if (unrestored.length > 0) console.log(["Not rolled back:", ...unrestored].join("\n  "));
-  console.log(`The site stays on this version. To deploy the application again, run:\n\n  ${hint}`);
+  console.log(formatPinNotice(stack));
   return 0;
 }
 
 export default command({
   about: "Rolls back to one of the last five versions of the application.",
   details:
-    "Lets you choose in a terminal, shows a preview and asks. With --yes, it takes the one before the version that serves, or finishes a failed rollback. " +
+    "Lets you choose in a terminal, shows a preview and asks. With --yes, it takes the last good release: the one before the version that serves, or that version itself if a newer one was rejected. It refuses if the last release changed only variables or mounted source. " +
     "Restores the images of the nodes and the workers, but no variables or data. Builds nothing, and runs no job. The site keeps this version until you run: " +
     formatUnset("rollback", { deploys: true }),
   supports: {

@@ -81,7 +81,7 @@ const isTracked = (file: string) =>
   git(dirname(file), "ls-files", "--error-unmatch", basename(file)).status === 0;
 
 /** Whether git tracks a file in a folder, apart from placeholders such as `.gitkeep`. */
-function hasTrackedFiles(folder: string): boolean {
+export function hasTrackedFiles(folder: string): boolean {
   const names = existsSync(folder) ? (git(folder, "ls-files").stdout ?? "").split("\n") : [];
   return names.some((name) => /^[^.]/.test(basename(name)) && !isStray(name));
 }

@@ -245,7 +245,7 @@ export class ComposeServices extends LabComponent {
   }
 
   private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {
-    const { compose, findings } = this.args;
+    const { backends, compose, findings } = this.args;
     const { removals = [], restored = {} } = findings;
     // A rollback completes no update of the services, so the next deployment does.
     const updates: pulumi.Input<string | undefined>[] = this.keepsServices
@@ -257,6 +257,7 @@ export class ComposeServices extends LabComponent {
       __parts: pulumi.all(updates).apply((parts) => parts.map((done) => done ?? "")),
       __folder: compose.folder,
     };
+    if (this.keepsServices) inputs.__pinned = backends.flatMap(({ app }) => app.image ?? []);
     if (removals.length > 0) inputs.removed = removals.map(({ name }) => name);
     if (Object.keys(restored).length > 0) {
       inputs.restored = restored;

@@ -115,6 +115,7 @@ export function buildComposeApp(
   const port =
     appPort ??
     findWebPort(withoutProxies.services[name]) ??
+    config.rollback?.port ??
     refuse(
       `appPort: expected the port on which ${name} listens; ${formatSet(isRouted ? `appPort.${name}` : "appPort", "PORT")}`,
     );

@@ -42,6 +42,16 @@ export interface DeployedProject {
 const findReleaseRecord = ({ resources }: StackState): ReleaseRecord | undefined =>
   listOutputs<ReleaseRecord>(resources, "lab:index:ComposeRelease")[0];
 
+/** Whether an update has worked on the services since the last release, and then failed. Needs no secret of the state. */
+export function hasUnfinishedUpdate(state: StackState): boolean {
+  const [released] = findReleaseRecord(state)?.__parts ?? [];
+  const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices");
+  // A rollback records an empty value.
+  return (
+    typeof released === "string" && released !== "" && !parts.some(({ done }) => done === released)
+  );
+}
+
 /** The images of a version, by their services' names in the compose file. */
 export function nameImages(version: Version, web: string): Record<string, string> {
   const { [WEB_SERVICE]: image, ...others } = imagesOf(version);

@@ -6,6 +6,7 @@ import { digestFiles, listEntries } from "../../lib/engine/buildFiles";
 import { connectDocker } from "../../lib/engine/connect";
 import { readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
+import { forceRemoveTag } from "../../lib/engine/removeImage";
 import { diffParts } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { listBasesOf } from "../compose/bases";
@@ -14,6 +15,7 @@ import { toRelativeBuild } from "../compose/clones";
 import { mapValues, type ComposeModel, type Service } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
+import { tagBuiltImage, unreleasedTagOf } from "./servingTags";
 
 /** See hosting/components/composeImages.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> {
@@ -115,7 +117,10 @@ async function build(
   }
   const options = isRebuild ? ["--no-cache"] : [];
   const run = { project, folder, hidden, signal, model, onProgress };
+  // The build finds its bases by their names.
+  for (const base of inputs.bases ? listBasesOf(build!) : []) await tagBuiltImage(base);
   await keepImageIfUnchanged(image, () => runCompose(run, "build", ...options, name));
+  await forceRemoveTag(unreleasedTagOf(image));
   const { Id } = await connectDocker().getImage(image).inspect();
   return { repoDigest: Id };
 }

@@ -11,6 +11,7 @@ import { listFollowers, shouldRecord } from "../release/roles";
 import { summarizeHealth, type Health } from "../release/verdict";
 import { beginServiceStep } from "./serviceSteps";
 import { listOldNetworkWarnings } from "./oldNames";
+import { tagServingImages } from "./servingTags";
 import { removeServices } from "./startServices";
 import { restoreWorkers } from "./workerContainers";
 import { WorkerUpdate } from "./workerUpdate";
@@ -21,6 +22,8 @@ export interface ComposeReleaseInputs extends ReleaseRecord {
   removed?: string[];
   /** In a rollback, the image ids for the workers that do not run them yet; absent if there are none. */
   restored?: Record<string, string>;
+  /** In a rollback, the images of the earlier version. */
+  __pinned?: string[];
   __folder: string;
   /** The time of the last successful update, which all attempts at the next one share. */
   __checkedAt: number;
@@ -38,7 +41,7 @@ interface Outputs {
  * return if the next update fails.
  */
 export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
-  diff: (last, news) => diffParts(["__parts"], last, news),
+  diff: (last, news) => diffParts(["__parts", "__pinned"], last, news),
   triggers: ["removed", "restored"],
   bookkeeping: { inputs: [], action: "record the services of this release" },
 
@@ -49,6 +52,7 @@ export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
     const { replicas: before, stopped } = await beginServiceStep(project, context);
     await WorkerUpdate.finish(project, signal);
     await rollBackWorkers(news.restored ?? {}, news, context);
+    if (news.__pinned) await tagServingImages(change.next);
     await removeServices({ project, folder, signal }, news.removed ?? []);
     for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
     const predecessors = before.filter((replica) => !stopped.includes(replica));

@@ -18,6 +18,7 @@ import {
 import { listCalled } from "../release/requests";
 import { removeConflicting } from "./removeConflicting";
 import { beginServiceStep } from "./serviceSteps";
+import { tagBuiltImages } from "./servingTags";
 import { listComposeServices, startServices } from "./startServices";
 import { stopSecondCopies } from "./secondCopies";
 import { WorkerUpdate } from "./workerUpdate";
@@ -79,6 +80,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     const workers =
       change?.previous && new WorkerUpdate(change.previous, change.next, before, folder, isRetry);
     workers?.begin(context);
+    if (change) await tagBuiltImages(change.next.model);
     const outputs = news.__selected
       ? await updateUnattended(news, news.__selected, last, context)
       : await update(news, last, context);

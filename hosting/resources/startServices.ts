@@ -19,6 +19,7 @@ import { readLocalImageId } from "../compose/outdated";
 import { runCompose, type ComposeRun } from "../compose/run";
 import { withoutContainers } from "../compose/split";
 import { listAfterJobs } from "../release/order";
+import { formatJobCommands, listRunningJobs } from "../release/runningJobs";
 import { isActive } from "../release/workers";
 import { recreateDetached, replaceNetworks } from "./composeNetworks";
 import {
@@ -84,7 +85,13 @@ export async function startServices(
     await recreateDetached(run, started.filter(hasSameNetworks));
     await startJobsFirst(run, inputs, last, { names, options });
   } catch (error) {
-    throw new Error(await appendContainerLogs(error as Error, project), { cause: error });
+    const message = await appendContainerLogs(error as Error, project);
+    const jobs = await listRunningJobs({ name: project, services });
+    const notices = jobs.map(
+      (job) =>
+        `The job ${job.service} continues, and the next update waits for it.\n${formatJobCommands(job)}`,
+    );
+    throw new Error([message, ...notices].join("\n"), { cause: error });
   } finally {
     await recordVolumes(inputs, listComposeServices(inputs));
     if (inputs.__change) await addOldNames(inputs.__change);

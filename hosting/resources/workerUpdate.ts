@@ -22,6 +22,7 @@ import { isSafeToRun, listByRole, listFollowers } from "../release/roles";
 import { findReleasedImage, isActive, listActiveNodes, runsImage } from "../release/workers";
 import { reloadProxies } from "./reloadProxies";
 import type { Snapshot } from "./serviceSteps";
+import { tagServingImages } from "./servingTags";
 import { removeServices } from "./startServices";
 import { restoreWorkers, startWorkers } from "./workerContainers";
 
@@ -94,6 +95,9 @@ export class WorkerUpdate {
   private async recover(): Promise<string[]> {
     this.end();
     const lines = await this.recoverWorkers();
+    await tagServingImages(this.previous).catch(({ message }: Error) => {
+      lines.push(`\`docker compose run\` may still get the new code: ${message}`);
+    });
     // The update's own error matters more than an engine that no longer responds.
     const half = explainHalfRelease(
       this.previous,

@@ -27,6 +27,8 @@ export interface StackState {
   proxy?: ProxySettings;
   /** The nodes' container ids when haproxy.cfg was last applied, by node name. */
   nodeIds?: Record<string, string>;
+  /** How long the released version took to start, ms, by the name of each service's first node. */
+  startTimes?: Record<string, number>;
   /** The template of haproxy.cfg. */
   template?: string;
   /** Whether a user had edited that template. Older states do not say. */
@@ -83,6 +85,7 @@ export interface RecordedResource {
     labId?: string;
     text?: string;
     backends?: Record<string, string>;
+    __startTimes?: Record<string, number>;
     runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
     __sources?: {
@@ -160,6 +163,7 @@ export function parseStackState(
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
     nodeIds: config?.backends,
+    startTimes: config?.__startTimes,
     isTemplateEdited: summary?.__sources?.program?.isTemplateEdited,
     fileSources: summary?.__sources?.files,
     site,

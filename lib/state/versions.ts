@@ -1,6 +1,13 @@
 /** The versions of the application that the resource `Release` records. */
 import { imagesOf, listChanged, type ImagesByService, type Version } from "../settings/version";
 
+/** The changes of a release that an earlier image would not undo. */
+export interface OutsideImage {
+  kind: "variables" | "mounted source";
+  /** Such as `web.environment`, or the paths of files. */
+  names: string[];
+}
+
 export interface RecordedRelease {
   /** Image of the nodes. */
   image: string;
@@ -12,6 +19,8 @@ export interface RecordedRelease {
   __older?: Version[];
   /** Ids of all images that the site has built and not removed. */
   __images?: string[];
+  /** Set if the last release consisted of such changes. Older states never have it. */
+  __outsideImage?: OutsideImage;
 }
 
 export const currentVersionOf = ({ image, __settings }: RecordedRelease): Version => ({

@@ -149,6 +149,7 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
       inPlace,
       isAdopted: template.adoptsSuccessor,
       lastCheck: plan.lastCheck,
+      patienceMs: plan.patienceMs,
     }),
     warning,
     pendingEdit: plan.pendingEdit,

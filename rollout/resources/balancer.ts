@@ -43,7 +43,7 @@ type Attempt = (
  * Meanwhile, a {@link StartupWatcher} checks the containers in `awaited` for crashes.
  *
  * @param seconds the timeout
- * @returns the warnings, which are shown already, and why the canary check has failed, if it has
+ * @returns the reply, whose notes and warnings are shown already
  * @throws Error if the configurator refuses the request or on a timeout, with the most likely cause first; before the
  *   timeout if waiting cannot help
  */
@@ -52,7 +52,7 @@ export async function retryUntilDone(
   awaited: WatchTargets,
   attempt: Attempt,
   { everyMs = RETRY_MS, seconds = context.timeoutSeconds } = {},
-): Promise<{ warnings?: string[]; worse?: string }> {
+): Promise<Partial<Extract<ControlOutcome, { done: true }>>> {
   const { log } = context;
   const finished = new AbortController();
   const signal = AbortSignal.any([context.signal, finished.signal]);

@@ -2,6 +2,7 @@
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { ignoreRefusal } from "../../lib/engine/errors";
+import { readHealthcheck } from "../../lib/engine/healthcheck";
 import { isLostImage } from "../../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../../lib/engine/labels";
 import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
@@ -64,7 +65,13 @@ export function connectContainers(
   return {
     async inspect(node) {
       const info = await current(node).inspect().catch(ignoreNotFound);
-      return info && { id: info.Id, isRunning: info.State.Running };
+      if (!info) return undefined;
+      return {
+        id: info.Id,
+        isRunning: info.State.Running,
+        startedAt: Date.parse(info.State.StartedAt),
+        hasStartPeriod: Boolean(readHealthcheck(info)?.startPeriodMs),
+      };
     },
 
     async surge() {

@@ -10,7 +10,14 @@ import { formatRestorePort } from "../restorePort";
 import { CrashLoop } from "./health/crashLimit";
 import { isExclusiveMigration, isFirstStage, isMigration } from "./machine";
 import { explainReturnToCompose, listServing } from "./phases";
-import { CanaryFailure, namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
+import {
+  CanaryFailure,
+  GateFailure,
+  namesOf,
+  type Failure,
+  type StageState,
+  type RolloutTools,
+} from "./stage";
 
 /** The errors of the engine and of the hooks for a container that cannot start with its image. */
 export const CANNOT_START =
@@ -49,8 +56,10 @@ function explainPendingEdit(
   failure: Failure,
   isPreviousServing: boolean,
 ): string[] {
-  // A container that does not start has never met the balancer, and one that crashes does so without it.
-  const isAboutTraffic = failure.phase !== "surge" && !(failure.error instanceof CrashLoop);
+  // A container that does not start has never met the balancer, and crashes and gates do not involve it.
+  const isAboutTraffic =
+    failure.phase !== "surge" &&
+    !(failure.error instanceof CrashLoop || failure.error instanceof GateFailure);
   if (!pendingEdit || !isFaultOfNodes(failure) || !isAboutTraffic) return [];
   const nodes = stage === "stop-first" ? "new nodes" : "spare nodes";
   const files = formatList(pendingEdit.files);
@@ -71,7 +80,8 @@ async function explainOutage(
   failure: Failure,
 ) {
   const [node] = leaving;
-  if (stage !== "stop-first" || !node || failure.phase === "drain") return undefined;
+  const wasStopped = stage === "stop-first" && !["baseline", "drain"].includes(failure.phase);
+  if (!wasStopped || !node) return undefined;
   const view = await tools.traffic.view();
   const serving = await listServing(tools, view);
   if (serving.some(({ name }) => !view.failing?.includes(name))) return undefined;
@@ -110,6 +120,7 @@ export function isFaultOfNodes({ error, phase }: Failure): boolean {
     case "surge":
       // A busy engine or a full disk fails here too.
       return CANNOT_START.test(error.message);
+    case "examine":
     case "canary":
     case "verify":
     case "drain":
@@ -185,7 +196,7 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   const portHints = listPortHints(rollout, failure);
   if (portHints) return [untouched, ...portHints];
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
-  if (phase === "canary" && !isFaultOfNodes(failure)) return [untouched];
+  if (phase !== "surge" && !isFaultOfNodes(failure)) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
   const command = formatSet(`updateOrder${suffixOf(successors[0].name)}`, "stop-first");
   return [

@@ -26,8 +26,12 @@ type MigrationStage = "migration" | "stop originals" | "stop-first migration";
 
 /** Phases that advance the new version. */
 export type ForwardPhase =
+  /** Finds out which checks the serving version passes, of those that `examine` runs. */
+  | "baseline"
   /** Starts the successors: containers with the new version, as spare nodes or in place. */
   | "surge"
+  /** A successor passes its own `healthcheck`, and its redirects lead to no error. */
+  | "examine"
   /** The successors pass the health check, and then the canary check. */
   | "canary"
   /** The successors pass a new health check. */
@@ -86,7 +90,9 @@ interface Transition {
  */
 const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
   "start-first": {
-    surge: { success: "canary", failure: "restore" },
+    baseline: { success: "surge", failure: "restore" },
+    surge: { success: "examine", failure: "restore" },
+    examine: { success: "canary", failure: "restore" },
     canary: { success: "drain", failure: "restore" },
     drain: { success: "replace", failure: "restore" },
     // The old containers can be gone from here on. The spare nodes serve until a later update completes.
@@ -96,11 +102,14 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
     withdraw: { success: "failed", failure: "failed" },
   },
   "stop-first": {
+    baseline: { success: "drain", failure: "restore" },
     drain: { success: "park", failure: "restore" },
     park: { success: "surge", failure: "unpark" },
     surge: { success: "canary", failure: "withdraw" },
     canary: { success: "verify", failure: "withdraw" },
-    verify: { success: "commit", failure: "withdraw" },
+    verify: { success: "examine", failure: "withdraw" },
+    // The held requests are released by now. They must not wait for a slow test, which may even call the site itself.
+    examine: { success: "commit", failure: "withdraw" },
     commit: { success: "replace", failure: "withdraw" },
     replace: { success: "done", failure: "unpark" },
     // The two versions must not run at the same time, so here the new one leaves first.

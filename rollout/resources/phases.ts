@@ -28,13 +28,34 @@ const INTERRUPTED_DRAIN_S = 1;
 const SERVING_WITHIN_MS = 3000;
 
 export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
+  async baseline(state, { examiner }) {
+    const node = findHealthyNode(state);
+    state.gates = node && (await examiner.findPassed(node, state.previousHealth));
+  },
+
   async surge(state, { containers }) {
     state.ids = await containers.surge();
   },
 
+  /** All successors have the same version, so one of them is enough. */
+  async examine(state, tools) {
+    const { gates, stage, successors } = state;
+    const watch = buildWatch(state, tools);
+    if (gates) await tools.examiner.require(gates, successors[0], watch, stage === "stop-first");
+  },
+
   async canary(state, tools) {
     const { successors, leaving } = state;
-    state.hasErrors = await tools.traffic.compare(successors, buildWatch(state, tools), leaving);
+    const container = await tools.containers.inspect(successors[0].name);
+    const watch = buildWatch(state, tools);
+    // Going back gains nothing if the previous version fails too, as while the database is down.
+    const canGoBack = findHealthyNode(state) !== undefined;
+    if (canGoBack && !container?.hasStartPeriod && (await watch.isUrgent!())) {
+      watch.patienceMs = state.patienceMs;
+    }
+    const { hasErrors, healthyAt } = await tools.traffic.compare(successors, watch, leaving);
+    state.hasErrors = hasErrors;
+    if (healthyAt && container?.startedAt) state.startMs = healthyAt - container.startedAt;
   },
 
   verify: (state, tools) => tools.traffic.admit(state.successors, buildWatch(state, tools)),
@@ -135,6 +156,10 @@ async function revert(
   }
   await originals.restore(names);
 }
+
+/** A node that passed its health check before the stage. */
+const findHealthyNode = ({ before: { declared, failing = [], serving } }: StageState) =>
+  declared.find(({ name }) => serving.includes(name) && !failing.includes(name));
 
 function buildWatch(
   { before, ids, leaving, previousHealth, stage }: StageState,

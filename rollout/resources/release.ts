@@ -4,11 +4,13 @@ import { forceRemoveTag, removeIfUntagged, removeImage } from "../../lib/engine/
 import { imageNames, parseImageName } from "../../lib/plan/topology";
 import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
-import { imagesOf, type Version } from "../../lib/settings/version";
+import { imagesOf, listChanged, type Version } from "../../lib/settings/version";
 import {
   addVersion,
   currentVersionOf,
   listVersions,
+  releasedImagesOf,
+  type OutsideImage,
   type RecordedRelease,
 } from "../../lib/state/versions";
 import { listMarks } from "../imageMarks";
@@ -23,6 +25,8 @@ export interface ReleaseInputs extends Pick<
 > {
   /** Ids of the images that the site has built. */
   __built?: string[];
+  /** What this update changes outside of the images; absent if there is nothing. */
+  __changes?: OutsideImage;
 }
 
 type History = Omit<RecordedRelease, keyof ReleaseInputs>;
@@ -32,6 +36,7 @@ const TAG_SUFFIXES = ["current", "previous", "previous2", "previous3", "previous
 
 export const release: ResourceType<ReleaseInputs, History> = {
   diff: (last, news) => diffParts(["image", "__settings", "__built"], last, news),
+  triggers: ["__changes"],
   bookkeeping: { inputs: ["image"], action: "record the version for a rollback" },
 
   async apply(news, _context, last) {
@@ -50,11 +55,23 @@ export const release: ResourceType<ReleaseInputs, History> = {
     for (const id of built) {
       if (!needed.has(id) && (await removeIfUntagged(id)) !== "in use") built.delete(id);
     }
-    return { __previous, __older, __images: [...built] };
+    return {
+      __previous,
+      __older,
+      __images: [...built],
+      __outsideImage: findOutsideImage(news, last),
+    };
   },
 
   delete: (last) => removeTags(listRecordedTags(last)),
 };
+
+/** An edit of mounted source changes the image too, but the nodes do not run that copy. */
+function findOutsideImage(news: ReleaseInputs, last?: RecordedRelease): OutsideImage | undefined {
+  if (news.__changes?.kind === "mounted source") return news.__changes;
+  const hasNewImage = listChanged(releasedImagesOf(last), releasedImagesOf(news)).length > 0;
+  return hasNewImage ? undefined : (news.__changes ?? last?.__outsideImage);
+}
 
 const listImages = (version: Version) => Object.values(imagesOf(version));
 

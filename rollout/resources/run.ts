@@ -75,6 +75,8 @@ function formatHeadline(phase: Phase, { leaving, originals = [], successors }: S
     names.length > 0 ? `${verb} ${names.join(", ")}` : "";
   if (isRecovery(phase)) return "recovering";
   switch (phase) {
+    case "baseline":
+      return format("checking", leaving);
     case "surge":
       return format("starting", namesOf(successors));
     case "drain":

@@ -5,6 +5,7 @@ import type { HealthCheck } from "../../lib/settings/version";
 import { containerNameOf, type StepProperties } from "../inputs";
 import { BalancerCannotStart, startBalancer } from "./balancer";
 import { connectContainers, listSpares, type Surge } from "./containers";
+import { connectExaminer } from "./examiner";
 import { startStopped } from "./health/restart";
 import type { Stage } from "./machine";
 import { connectOriginals } from "./originals";
@@ -52,6 +53,7 @@ export class Session {
     const fallback = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
     return {
       traffic: hasBalancer ? traffic : fallback,
+      examiner: connectExaminer(step, context),
       containers: connectContainers(step, context, surge),
       originals: connectOriginals(step, context),
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
@@ -83,6 +85,7 @@ export class Session {
     state.currentPort = step.__currentPort;
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
+      state.patienceMs = surge.patienceMs;
       // Pulumi records a changed check in the step's inputs even if the nodes then fail it.
       state.previousHealth = (await this.findPassedCheck()) ?? previous.__health;
       // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.

@@ -43,6 +43,12 @@ export interface StageState {
   outages?: string[];
   /** Set in a first stage of a rollback. */
   currentPort?: CurrentPort;
+  /** Set in a first stage; see `SurgeInputs`. */
+  patienceMs?: number;
+  /** The checks that the previous version has passed in the phase `baseline`. */
+  gates?: Gates;
+  /** How long the first successor took from its start until it served, ms. */
+  startMs?: number;
   /** Whether the canary check has passed with a warning of errors. */
   hasErrors?: boolean;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */
@@ -51,6 +57,14 @@ export interface StageState {
   originals?: string[];
   /** How the site responded through its proxies before the switch. */
   visited?: PathResults;
+}
+
+/** The checks that a new version has to pass besides the balancer's health check. */
+export interface Gates {
+  /** The `healthcheck` of the compose file or the image. */
+  healthcheck: boolean;
+  /** The redirects of the balancer's health check do not end in an error. */
+  redirects: boolean;
 }
 
 export interface Failure {
@@ -65,6 +79,8 @@ export interface WatchOptions extends Pick<WatchTargets, "isUrgent" | "mayReject
   ids?: ContainerIds;
   /** The check that the previous version has passed. */
   previousHealth?: HealthCheck;
+  /** See `RollRequest`. */
+  patienceMs?: number;
 }
 
 export interface AdmitOptions extends WatchOptions {
@@ -83,9 +99,13 @@ export interface TrafficControl {
    * Like `admit`, followed by the canary check.
    *
    * @param replaces nodes whose sticky clients take part
-   * @returns whether the check has warned of errors
+   * @returns whether the check has warned of errors, and when the nodes were healthy, on the engine's clock
    */
-  compare(nodes: DeclaredNode[], watch: WatchOptions, replaces: string[]): Promise<boolean>;
+  compare(
+    nodes: DeclaredNode[],
+    watch: WatchOptions,
+    replaces: string[],
+  ): Promise<{ hasErrors: boolean; healthyAt?: number }>;
   /**
    * Takes nodes out of the balancer, and waits for their open requests.
    *
@@ -99,10 +119,19 @@ export interface TrafficControl {
   ): Promise<void>;
 }
 
+export interface NodeContainer {
+  id: string;
+  isRunning: boolean;
+  /** A timestamp on the engine's clock, ms. */
+  startedAt?: number;
+  /** Whether its `healthcheck` asks for time to start. */
+  hasStartPeriod?: boolean;
+}
+
 /** The containers of the nodes. */
 export interface Containers {
   /** @returns undefined if the node has no container */
-  inspect(node: string): Promise<{ id: string; isRunning: boolean } | undefined>;
+  inspect(node: string): Promise<NodeContainer | undefined>;
   /** Starts the containers that try the new version. */
   surge(): Promise<ContainerIds>;
   /** Starts an existing container again. */
@@ -143,7 +172,24 @@ export interface Originals {
   listRunning(names: string[]): Promise<string[]>;
 }
 
+/** Runs the checks of {@link Gates}. Each version runs its own test, and follows its own redirects. */
+export interface Examiner {
+  /** @param health the check whose redirects count */
+  findPassed(serving: DeclaredNode, health: HealthCheck): Promise<Gates>;
+  /**
+   * @param isAdmitted whether the node serves already. It may be busy then, so it needs no further health check.
+   * @throws NodeFailure if the node does not pass one of these checks in time
+   */
+  require(
+    gates: Gates,
+    node: DeclaredNode,
+    watch: WatchOptions,
+    isAdmitted: boolean,
+  ): Promise<void>;
+}
+
 export interface RolloutTools {
+  examiner: Examiner;
   traffic: TrafficControl;
   containers: Containers;
   originals: Originals;
@@ -154,5 +200,8 @@ export interface RolloutTools {
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */
 export class CanaryFailure extends NodeFailure {}
+
+/** The new version passes the balancer's health check, but not one of the {@link Gates}. */
+export class GateFailure extends NodeFailure {}
 
 export const namesOf = (nodes: { name: string }[]) => nodes.map(({ name }) => name);

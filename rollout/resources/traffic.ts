@@ -34,7 +34,7 @@ const EMPTY: BalancerNodes = { declared: [], serving: [] };
 export const NO_TRAFFIC: TrafficControl = {
   view: () => Promise.resolve(EMPTY),
   admit: () => Promise.resolve(),
-  compare: () => Promise.resolve(false),
+  compare: () => Promise.resolve({ hasErrors: false }),
   drain: () => Promise.resolve(),
 };
 
@@ -155,14 +155,18 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
 
     async compare(nodes, watch, replaces) {
       const compareSeconds = step.__compareSeconds;
-      const { warnings = [], worse } = await roll(
-        { arrived: nodes, replaces, compareSeconds },
+      const {
+        healthyAt,
+        warnings = [],
+        worse,
+      } = await roll(
+        { arrived: nodes, replaces, compareSeconds, patienceMs: watch.patienceMs },
         watch,
       );
       if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);
       const withinMs = 1000 * (context.timeoutSeconds - drainTimeout);
       await requireTemplatePort(balancer, nodes, { withinMs, signal: context.signal });
-      return warnings.some((warning) => warning.includes(CANARY_WARNING));
+      return { hasErrors: warnings.some((warning) => warning.includes(CANARY_WARNING)), healthyAt };
     },
 
     async drain(leaving, { successors = [], ids = {}, seconds = drainTimeout } = {}) {

@@ -28,6 +28,8 @@ const migrationKeyOf = (step: StepProperties) => `${serviceKeyOf(step)} migratio
 /** The stages of one update that wait for Pulumi: for each service, at most one of a rollout and one of a migration. */
 export class WaitingStages {
   private readonly byService = new Map<string, WaitingStage>();
+  /** How long the new version of this update took to start, ms, by {@link serviceKeyOf}. */
+  readonly startTimes = new Map<string, number>();
 
   /** The waiting stage of the step's service. */
   find(step: StepProperties): StageState | undefined {
@@ -43,6 +45,7 @@ export class WaitingStages {
     const key = isMigration(state.stage) ? migrationKeyOf(step) : serviceKeyOf(step);
     await this.resume(key, "success");
     const resume = await runStage(state, connect, context.signal);
+    if (state.startMs !== undefined) this.startTimes.set(key, state.startMs);
     if (!resume) return;
     const cancelOnExit = context.onExit(() => this.resume(key, "interruption"));
     this.byService.set(key, { state, resume, cancelOnExit });
@@ -54,11 +57,12 @@ export class WaitingStages {
    * @param ids the container ids of the balancer's nodes
    * @throws Error if `push` or a stage fails, with the reports of the recoveries
    */
-  async publish(ids: string[], push: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  async publish<T>(ids: string[], push: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    let result: T | undefined;
     let outcome: PhaseOutcome = "success";
     let failure: Error | undefined;
     try {
-      await push();
+      result = await push();
     } catch (error) {
       outcome = signal.aborted ? "interruption" : "failure";
       failure = error as Error;
@@ -74,6 +78,7 @@ export class WaitingStages {
       }
     }
     if (failure) throw failure;
+    return result as T;
   }
 
   private async resume(key: string, outcome: PhaseOutcome, cause?: Error, signal?: AbortSignal) {

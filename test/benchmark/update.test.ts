@@ -85,14 +85,11 @@ test.each(["start-first", "stop-first"])("%s loses no request", async (order) =>
   for (const round of rounds) expect(round).toMatchObject({ lost: 0, serves: true });
 });
 
-test.each([
-  { order: "start-first", losesRequests: false },
-  { order: "stop-first", losesRequests: true },
-])("$order rejects an unhealthy release", async ({ order, losesRequests }) => {
+test.each(["start-first", "stop-first"])("%s rejects an unhealthy release", async (order) => {
   await site.lab.configure("updateOrder", order);
   const expectRejection = () => expect(pulumiUp()).rejects.toThrow("returned 500");
   await release(pulumiUp);
-  for (const { lost, serves } of await measure(expectRejection, "unhealthy")) {
-    expect({ losesRequests: lost > 0, serves }).toEqual({ losesRequests, serves: true });
+  for (const round of await measure(expectRejection, "unhealthy")) {
+    expect(round).toMatchObject({ lost: 0, serves: true });
   }
 });

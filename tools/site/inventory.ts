@@ -4,6 +4,7 @@ import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
 import type { Crash } from "../../hosting/compose/crashes";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
+import { selectRunningJobs, type RunningJob } from "../../hosting/release/runningJobs";
 import { findCheckTime, findHalfRelease } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
@@ -83,6 +84,8 @@ export interface SiteInventory {
   stopped?: string[];
   /** A sentence on the services that an unfinished update has left with other images than the recorded release. */
   halfRelease?: string;
+  /** The jobs that still run although their update has ended. */
+  leftJobs?: RunningJob[];
   /** Whether a process that is dead has locked the stack. */
   wasInterrupted?: boolean;
   /** Clock time at which an update last accepted the services, ms. */
@@ -134,6 +137,8 @@ export async function inspectLab(
   }
   const namePrefix = prefixOf(network.Name, NETWORK_NAME);
   const halfRelease = findHalfRelease(state, containers);
+  const model = recorded && { name: recorded.project, services: recorded.services };
+  const jobs = model ? selectRunningJobs(containers, model) : [];
   const lab = {
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
@@ -143,6 +148,7 @@ export async function inspectLab(
     ),
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
+    leftJobs: jobs.length > 0 && !isUpdating(stack) ? jobs : undefined,
     wasInterrupted: wasInterrupted(stack),
     checkedAt: findCheckTime(state),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),

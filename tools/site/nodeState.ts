@@ -108,6 +108,14 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
     return isDeclared ? judged : { state: judged.state, reason: judged.reason };
   }
   if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not respond" };
+  if (server && isUp(server) && container?.status?.includes("(unhealthy)")) {
+    const command = `docker inspect --format '{{json .State.Health.Log}}' ${container.containerName}`;
+    return {
+      state: "serving",
+      reason: "Docker reports it as unhealthy, because it fails its own healthcheck",
+      command,
+    };
+  }
   if (server && isUp(server)) return { state: "serving" };
   // A rollout turns off a check that the new version may fail, and only a successful update turns on the new one.
   if (server && isInRotation(server)) {

@@ -190,6 +190,10 @@ function listProblems(
     const text = `Docker Compose runs ${containerName} beside the nodes of ${name}, without the balancer's rules. The next update stops it.`;
     report(text, `npx pulumi up --stack ${stack}`);
   }
+  for (const { container, service } of lab.leftJobs ?? []) {
+    const text = `The job ${service} still runs, and the next update waits for it.`;
+    report(text, `docker logs -f ${container}`);
+  }
   if (lab.halfRelease) {
     const text = `${lab.halfRelease} With a shared state, this is normal while an update runs. Otherwise, \`npx pulumi up\` deploys the current files, and a rollback restores a complete release.`;
     report(text, `npx scaling-lab rollback --stack ${stack}`);

@@ -88,11 +88,14 @@ export class Rolls {
     const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
     const readyMs = request.readyMs ?? deadlineMs - previous.drainTimeout * 1000;
     const deadline = Date.now() + readyMs;
-    const roll = { node, pushed, health, deadlineMs, wait: { ...options, deadline } };
+    const patientUntil = Date.now() + (request.patienceMs ?? Infinity);
+    const wait = { ...options, deadline, patientUntil };
+    const roll = { node, pushed, health, deadlineMs, wait };
 
     const total: CanaryResult = { notes: [], warnings: [] };
     for (const operation of listOperations(request)) {
-      const { notes, warnings, worse } = await this.runOperation(operation, roll);
+      const { healthyAt, notes, warnings, worse } = await this.runOperation(operation, roll);
+      if (healthyAt) total.healthyAt = healthyAt;
       total.notes.push(...notes);
       total.warnings.push(...warnings);
       if (worse) return { ...total, worse };
@@ -139,6 +142,7 @@ export class Rolls {
     const backend = backendOf(node);
     const before = await readPagesBefore(backend);
     const admission = await this.admit(canary, roll);
+    const healthyAt = Date.now();
     const result = await this.compare(canary, roll, before);
     const warnings = [...admission.warnings, ...result.warnings];
     if (result.worse) {
@@ -153,7 +157,7 @@ export class Rolls {
     const release = { at: Date.now(), start, before: countErrors([...before.values()]) };
     pushed.versions = { ...pushed.versions, [backend]: release };
     await writePushed(pushed);
-    return { notes: result.notes, warnings };
+    return { notes: result.notes, warnings, healthyAt };
   }
 
   private async compare(

@@ -137,9 +137,9 @@ export class StartupWatcher {
     // In a rollback to another port, that port is the likely cause, and the rollout's report has the remedy.
     const hasOtherPort = currentPort?.otherPort !== undefined;
     const newCheck = hasOtherPort ? undefined : findNewCheck?.(node);
-    // Such an application has started. With stop-first, a longer wait would only be a longer outage.
+    // An application that returns 500 has started. After an early rejection, the balancer has named the setting.
     const ifSlow =
-      hasOtherPort || reason.includes("returned 500")
+      hasOtherPort || /returned 500|readyTimeout/.test(reason)
         ? ""
         : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     return [

@@ -16,6 +16,8 @@ async function expectVersion(heading: string): Promise<void> {
   expect(await site.readPage()).toContain(`<h1>${heading}</h1>`);
   const inWorker = await site.run(`docker exec ${site.name}-worker-1 cat ${TEMPLATE}`);
   expect(inWorker).toContain(`<h1>${heading}</h1>`);
+  const inTask = await site.run(`docker compose run --rm --no-deps -T migrate cat ${TEMPLATE}`);
+  expect(inTask).toContain(`<h1>${heading}</h1>`);
 }
 
 async function expectUploadToWork(name: string): Promise<void> {
@@ -42,11 +44,13 @@ scenario("the example site, with the settings from init", (test) => {
     await expectUploadToWork("first.txt");
   });
 
-  test.step("a release that returns 500 is rejected while the site is idle", async () => {
+  test.step("a release that returns 500 is rejected before a request expires", async () => {
     site.setHeading("{% broken %}");
-    const output = await site.fail(UP);
+    const { lost, output } = await site.underLoad(() => site.fail(UP));
+    expect(lost).toEqual([]);
     expect(output).toMatch(/returned 500[^]*The log of s1 ends with:[^]*TemplateSyntaxError/);
-    expect(output).not.toMatch(/healthHost|healthProtocol|set readyTimeout/);
+    expect(output).toContain("set readyTimeout");
+    expect(output).not.toMatch(/healthHost|healthProtocol/);
     expect(output).toContain(RESTORED);
     await expectVersion("Uploads");
   });
@@ -70,7 +74,12 @@ scenario("the example site, with the settings from init", (test) => {
     await expectVersion("Good");
   });
 
-  test.step("a rollback loses no request and no upload", async () => {
+  test.step("after that rejection, rollback leaves the good release", async () => {
+    expect(await site.type(ROLLBACK)).toContain("nothing to undo");
+    await expectVersion("Good");
+  });
+
+  test.step("a second rollback goes further back, and loses no request and no upload", async () => {
     const { lost, output } = await site.underLoad(() => site.type(ROLLBACK));
     expect(output).toMatch(/Database migrations .* stay[^]*Updating/);
     expect(lost).toEqual([]);

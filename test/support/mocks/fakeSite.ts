@@ -65,6 +65,10 @@ export class FakeSite {
   /** Creates the tools of a rollout. Their waits fail once the signal has aborted. */
   connect = (signal: AbortSignal): RolloutTools => ({
     traffic: this.withChangeHook(this.traffic(signal)),
+    examiner: {
+      findPassed: async () => ({ healthcheck: true, redirects: true }),
+      require: async (_gates, { name }) => this.expectHealthy([name]),
+    },
     containers: this.withChangeHook(this.engine()),
     originals: this.withChangeHook(this.originals()),
     logInfo: () => undefined,
@@ -99,7 +103,7 @@ export class FakeSite {
         failing: this.failing,
       }),
       admit,
-      compare: (nodes) => admit(nodes).then(() => false),
+      compare: (nodes) => admit(nodes).then(() => ({ hasErrors: false })),
       drain: async (nodes, { ids = {}, successors = [] } = {}) => {
         this.successors = successors;
         for (const name of nodes) this.declared.delete(name);

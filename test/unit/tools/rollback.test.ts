@@ -71,10 +71,16 @@ function setRunning(nodes: Record<string, number>, worker?: number): void {
   jest.mocked(inspectLab).mockResolvedValue(site as unknown as SiteInventory);
 }
 
-// Version 2 is the last release, and version 3 was rejected.
+/** The image of the last update, whether or not that has succeeded. */
+const builtResource = (version: number) => ({
+  urn: "Image::webapp",
+  outputs: { repoDigest: id(version) },
+});
+
+// Version 2 is the last release.
 beforeEach(() => {
   mockResources = [
-    { urn: "Image::webapp", outputs: { repoDigest: id(3) } },
+    builtResource(2),
     releaseResource({
       image: id(2),
       __settings: { workers: { worker: id(2) } },
@@ -142,13 +148,16 @@ test("the result does not name a service that has kept its image", async () => {
 });
 
 test("half a deployment of an abandoned version is undone, not finished", async () => {
-  mockResources[1] = releaseResource({ image: id(2), __previous: { image: id(3) } });
+  mockResources = [
+    builtResource(3),
+    releaseResource({ image: id(2), __previous: { image: id(3) } }),
+  ];
   setRunning({ s1: 3, s2: 2 });
   await rollback.run({ yes: true }, [], context);
   expect(stack.readSetting("rollback")).toEqual({ image: id(2) });
 });
 
-test("a rejected version alone is no reason to report a rollback", async () => {
+test("the first version has nothing to go back to", async () => {
   mockResources[1] = releaseResource({ image: id(2) });
   await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow("no previous version");
 });
@@ -176,6 +185,98 @@ test.each([
   const state = { release, services: { web: "web" } } as unknown as HostingState;
   expect(listEarlierPorts(version as Version, state)).toEqual(expected);
   expect(listEarlierPorts(version as Version, { ...state, services: undefined })).toEqual([]);
+});
+
+const readPrinted = () => jest.mocked(console.log).mock.calls.join("\n");
+
+/** Runs `rollback` in a terminal, where the user gives this answer and confirms. */
+async function answerInTerminal(answer: string): Promise<number | void> {
+  const { isTTY } = process.stdin;
+  process.stdin.isTTY = true;
+  jest.mocked(promptUser).mockResolvedValueOnce(answer);
+  jest.mocked(confirm).mockResolvedValue(true);
+  try {
+    return await rollback.run({ yes: false }, [], context);
+  } finally {
+    process.stdin.isTTY = isTTY;
+  }
+}
+
+describe.each<[string, Partial<RecordedResource>[]]>([
+  ["a new image", [builtResource(3)]],
+  [
+    "a change of the compose file",
+    [
+      builtResource(2),
+      { type: "lab:index:ComposeRelease", outputs: { __parts: ["released", ""] } as object },
+      {
+        type: "lab:index:ComposeServices",
+        outputs: {
+          done: "rejected",
+          __project: "shop",
+          __web: "web",
+          services: { web: {} },
+        } as object,
+      },
+    ],
+  ],
+])("after the rejection of %s", (_, resources) => {
+  beforeEach(() => {
+    mockResources = [...resources, mockResources[1]];
+  });
+
+  test("the serving version stays, and a second rollback goes further back", async () => {
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+    expect(readPrinted()).toMatch(/nothing to undo[^]*run this command again/);
+    expect(runPulumi).not.toHaveBeenCalled();
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(2) });
+
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(1) });
+  });
+
+  test("half of it is undone", async () => {
+    setRunning({ s1: 2, s2: 3 });
+    await rollback.run({ yes: true }, [], context);
+    expect(readPrinted()).toContain("from 333333333333 to 222222222222");
+  });
+
+  test.each([
+    ["", 2],
+    ["1", 1],
+  ])("the answer %j in a terminal leads to version %d", async (answer, version) => {
+    expect(await answerInTerminal(answer)).toBe(0);
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(version) });
+  });
+});
+
+describe("after a release that has changed only a variable", () => {
+  beforeEach(() => {
+    const __outsideImage = { kind: "variables", names: ["web.environment"] };
+    mockResources[1] = releaseResource({
+      image: id(2),
+      __previous: { image: id(1) },
+      __outsideImage,
+    });
+  });
+
+  test("nothing changes, and the output names the step that works", async () => {
+    expect(await rollback.run({ yes: true }, [], context)).toBe(1);
+    expect(readPrinted()).toMatch(/web\.environment[^]*git revert[^]*choose it in a terminal/);
+    expect(await answerInTerminal("")).toBe(1);
+    expect(runPulumi).not.toHaveBeenCalled();
+    expect(readSettings()).toBe(SETTINGS);
+  });
+
+  test("a version that the user chooses is restored", async () => {
+    expect(await answerInTerminal("1")).toBe(0);
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(1) });
+  });
+
+  test("half of a later release is still undone", async () => {
+    setRunning({ s1: 2, s2: 3 });
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+  });
 });
 
 describe("if the engine has lost an image", () => {

@@ -6,19 +6,17 @@ import { scenario } from "../../../support/jest/scenario";
 import { LabCheckout } from "../../../support/lab/checkout";
 import { previewEdit, readIds } from "../../../support/lab/editedLab";
 import { setGreeting } from "../../../support/lab/greeting";
-import { asReleased } from "../../../support/releases/release";
 import { LIGHT_LOAD, underLoad } from "../../../support/traffic/load";
 
 const STACK = "e2e-one-version";
-/** The last release that replaced such nodes in four groups. */
-const WITH_GROUPS = "e1695f1b";
 
 let lab: LabCheckout;
 beforeAll(async () => {
   lab = await LabCheckout.create(STACK);
   await lab.configure("updateOrder", "stop-first");
   await lab.configure("nodeCount", 5);
-  await asReleased(lab, WITH_GROUPS).up();
+  await lab.configure("rollingSteps", 4);
+  await lab.up();
 });
 afterAll(() => lab.remove());
 
@@ -36,8 +34,9 @@ async function listNodeEvents(work: () => Promise<unknown>): Promise<string[]> {
   return actions;
 }
 
-scenario("a lab with five nodes that an earlier release has deployed", (test) => {
-  test.step("the upgrade regroups the nodes without touching one", async () => {
+scenario("a lab with five nodes in four groups, as 0.7.0 had them by default", (test) => {
+  test.step("the default regroups the nodes without touching one", async () => {
+    await lab.succeed("config", "rm", "rollingSteps", "--stack", STACK);
     const before = await readIds(STACK);
     const upgrade = async () => expect(await listNodeEvents(() => lab.up())).toEqual([]);
     const { lost } = await underLoad(lab, upgrade, LIGHT_LOAD);

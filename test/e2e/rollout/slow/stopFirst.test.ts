@@ -56,12 +56,53 @@ test("a version that exits after 11 s is rejected at its second crash", async ()
   expect(await site.type("docker exec shop-s1 cat /data/log")).toBe("run\nrun\n");
 });
 
-test("a version that returns 500 to everything gets its whole readyTimeout", async () => {
+test("a version that returns 500 to everything is rejected while requests wait", async () => {
   site.edit("app/server.py", "else 200", "else 500");
   site.write({ "app/start.sh": "echo PAYMENT_KEY is not set" });
-  const { output } = await underLoad(() => site.fail(UP));
-  expect(output).toMatch(/The log of s1 ends with:\n +PAYMENT_KEY[^]*The update has waited 6\d s/);
+  const { lost, output } = await underLoad(() => site.fail(UP));
+  expect(lost).toEqual([]);
+  expect(output).toMatch(
+    /returned 500[^]*set readyTimeout[^]*The log of s1 ends with:\n +PAYMENT_KEY/,
+  );
   expect(output).toContain(RESTORED);
+});
+
+/** The server returns this status for its first seconds. */
+function failWhileLoading(status: number, seconds: number): void {
+  site.edit("app/server.py", "import subprocess", "import subprocess, time\nSTART = time.time()");
+  site.edit(
+    "app/server.py",
+    "else 200",
+    `else ${status} if time.time() < START + ${seconds} else 200`,
+  );
+  site.write({ "app/start.sh": "" });
+}
+
+test.each([
+  ["returns 503", 503, () => undefined],
+  ["has readyTimeout", 500, () => site.configure({ readyTimeout: 60 })],
+  [
+    "has start_period",
+    500,
+    () => {
+      const healthcheck = { test: "true", start_period: "30s" };
+      site.setServices({ ...SERVICES, web: { ...SERVICES.web, healthcheck } });
+    },
+  ],
+])("a version that needs 20 s to load gets them if it %s", async (_, status, prepare) => {
+  failWhileLoading(status, 20);
+  prepare();
+  await site.type(UP);
+  expect(await site.readPage()).toBe("2");
+});
+
+test("a version that returns 500 while it loads gets twice the time of the released one", async () => {
+  failWhileLoading(500, 8);
+  await site.type(UP);
+  site.edit("app/server.py", "START + 8", "START + 13");
+  site.write({ "app/version": "3" });
+  await site.type(UP);
+  expect(await site.readPage()).toBe("3");
 });
 
 test.each([

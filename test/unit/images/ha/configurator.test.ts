@@ -201,7 +201,8 @@ describe("the canary check", () => {
     const notes = [
       "canary check: 0.0 % of 20 requests to the new version failed, and 0.0 % to the previous one",
     ];
-    expect(await canary(["s1"])).toEqual({ notes, warnings: [] });
+    const healthyAt = expect.any(Number) as number;
+    expect(await canary(["s1"])).toEqual({ notes, warnings: [], healthyAt });
     expect(await listDeclared()).toEqual(["s1", "s2", "spare1"]);
     expect(haproxy.servers!.get("spare1")!.status).toBe("UP");
   });
@@ -248,7 +249,8 @@ describe("the canary check", () => {
   });
 
   test("an idle site gets no check", async () => {
-    expect(await canary(["s1"])).toEqual({ notes: [], warnings: [] });
+    const healthyAt = expect.any(Number) as number;
+    expect(await canary(["s1"])).toEqual({ notes: [], warnings: [], healthyAt });
   });
 
   test("the only node keeps half of its sticky clients, as the control group", async () => {

@@ -62,6 +62,6 @@ test.each([
     const before = { ...NO_REQUESTS, ok: 200 };
     const report = reportPass([{ name: "GET /", before, canary, current: NO_REQUESTS }]);
     jest.mocked(callConfigurator).mockResolvedValue({ done: true, ...report });
-    expect(await traffic.compare(nodes, {}, [])).toBe(hasErrors);
+    expect(await traffic.compare(nodes, {}, [])).toMatchObject({ hasErrors });
   },
 );
