@@ -46,10 +46,9 @@ const findReleaseRecord = ({ resources }: StackState): ReleaseRecord | undefined
 export function hasUnfinishedUpdate(state: StackState): boolean {
   const [released] = findReleaseRecord(state)?.__parts ?? [];
   const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices");
-  // A rollback records an empty value.
-  return (
-    typeof released === "string" && released !== "" && !parts.some(({ done }) => done === released)
-  );
+  // A successful rollback records an empty value, and a failed one has tried no new version.
+  if (typeof released !== "string" || released === "") return false;
+  return !parts.some(({ __isRollback, done }) => __isRollback || done === released);
 }
 
 /** The images of a version, by their services' names in the compose file. */

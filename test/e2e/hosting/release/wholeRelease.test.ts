@@ -105,6 +105,7 @@ scenario("a rollback after a failed migration", (test) => {
   test.step("a rollback restores the nodes and the worker, without a job or a build", async () => {
     const migrationStart = await site.startTimeOf("migrate-1");
     await site.run("rm Dockerfile");
+    expect(await site.type(ROLLBACK)).toContain("nothing to undo");
     const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
     const id = (await site.container("s1").inspect()).Image.slice(7, 19);
     expect(result).toMatch(new RegExp(`Rolled back:\n  web from \\w+ to ${id} .*\n  worker from`));

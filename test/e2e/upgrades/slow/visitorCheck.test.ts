@@ -63,6 +63,7 @@ scenario("a site of 0.3.0 gets the health check of a visitor", (test) => {
   });
 
   test.step("a rollback to a version of 0.3.0 gets the new check", async () => {
+    expect((await lab.run("rollback", "--yes")).output).toContain("nothing to undo");
     expect(await lab.run("rollback", "--yes")).toMatchObject({ code: 0 });
     expect(await readVersion()).toBe("2");
     expect(await readCheck()).toBe(`hdr host shop.test:${httpsPort()} hdr x-forwarded-proto https`);

@@ -106,11 +106,11 @@ scenario("Scheduled tasks", (test) => {
     await site.type("npx pulumi preview --expect-no-changes");
   });
 
-  test.step("after a rollback, only exec runs the version that serves", async () => {
+  test.step("after a rollback, a task runs the version that serves", async () => {
     const printTemplate = "sh -c 'cat */templates/home.html'";
     await site.type(ROLLBACK);
     await runTask(printTemplate);
-    expect(await readLog()).toContain("<h1>Released</h1>");
+    expect(await readLog()).toContain("<h1>Uploads</h1>");
     const inWorker = await inProject(`docker compose exec -T worker ${printTemplate}`);
     expect(inWorker).toContain("<h1>Uploads</h1>");
   });

@@ -147,7 +147,7 @@ async function underVisitors(label: string, work: () => Promise<string>, path = 
 
 async function failUp(): Promise<string> {
   const { code, output } = await tryUp(lab);
-  expect(output).toContain('The rollout stopped in the phase "canary".');
+  expect(output).toMatch(/The rollout stopped in the phase "(examine|canary)"/);
   expect(code).not.toBe(0);
   return output;
 }

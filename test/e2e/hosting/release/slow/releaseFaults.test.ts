@@ -57,7 +57,8 @@ scenario("rejections and rollbacks right after an upgrade", (test) => {
     expect(await listNetworks("worker-1")).toEqual([`${site.name}_default`, `${site.name}_other`]);
   });
 
-  test.step("a failed rollback leaves no setting, and the worker as it is", async () => {
+  test.step("a failed rollback changes no setting, and leaves the worker as it is", async () => {
+    expect(await site.type(ROLLBACK)).toContain("nothing to undo");
     const settings = site.read("Pulumi.dev.yaml");
     const variables = site.read(".env");
     site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
@@ -67,7 +68,7 @@ scenario("rejections and rollbacks right after an upgrade", (test) => {
     await expectServing("v2");
   });
 
-  test.step("after a rejected release, a rollback leaves the version that serves, and revives the worker", async () => {
+  test.step("a repeated rollback restores the earlier version, and revives the worker", async () => {
     await site.type("docker kill shop-worker-1", ROLLBACK);
     await expectServing("v1");
     await site.type("npx pulumi config rm rollback");

@@ -76,6 +76,6 @@ test("a job that nothing waits for is no worker", async () => {
   await site.fail(UP);
   const start = await site.startTimeOf("seed-1");
   expect(await readVersion("seed-1")).toBe("6");
-  await site.type(ROLLBACK);
+  await site.type(ROLLBACK, ROLLBACK);
   expect(await site.startTimeOf("seed-1")).toBe(start);
 });
