@@ -33,7 +33,6 @@ describe("a site with a worker and a job", () => {
 
   async function expectNoLoss(command: () => Promise<string>): Promise<string> {
     const { lost, output } = await underFewVisitors(site.ports.httpPort, command);
-    console.log(output.slice(-600));
     expect(lost).toEqual([]);
     return output;
   }
@@ -121,10 +120,8 @@ describe("a site with a worker and a job", () => {
       site.configure({ readyTimeout: 120 });
       const exit = site.container("migrate-1").wait() as Promise<{ StatusCode: number }>;
       const finishJob = "docker exec e2e-good-release-migrate-1 touch /done";
-      await site.type(
-        UNPIN,
-        `${UP} 2>&1 | while read -r line; do case $line in *"first waits"*) ${finishJob} ;; esac; done`,
-      );
+      const onceWaiting = `grep --max-count=1 'first waits' && ${finishJob} && cat`;
+      await site.type(UNPIN, `${UP} 2>&1 | { ${onceWaiting}; }`);
       expect((await exit).StatusCode).toBe(0);
       await expectEverywhere("6");
     });
@@ -157,7 +154,6 @@ describe("a site that mounts its source and a SQLite file", () => {
       await site.type(UP);
       const startTime = await site.startTimeOf("s1");
       const output = await site.fail(ROLLBACK);
-      console.log(output);
       expect(output).toMatch(/mounted source: \S*app\/version[^]*git revert/);
       expect(await site.startTimeOf("s1")).toBe(startTime);
     });
