@@ -129,7 +129,7 @@ declare const SETTINGS: {
 	updateOrder: Setting<string>;
 	/** Number of groups in which an update replaces the nodes. An update needs memory for one extra group. 0 means one group for up to 4 nodes, and 4 groups for more. With stop-first, it means one group, and on a Swarm always 4. */
 	rollingSteps: Setting<number>;
-	/** Seconds that an update waits for all nodes to become healthy. Unless you set this key, an update waits at least as long as the compose file's `healthcheck` allows. */
+	/** Seconds that an update waits for all nodes to become healthy. Unless you set this key, an update waits at least as long as the compose file's `healthcheck` allows, and stop-first rejects a version that keeps returning errors sooner. */
 	readyTimeout: Setting<number>;
 	/** Maximum duration of the canary check (docs/updates.md), in seconds. 0 disables the check. */
 	compareSeconds: Setting<number>;
