@@ -13,9 +13,11 @@ export function readySeconds(config: LabConfig, { rollout }: Pick<App, "rollout"
 
 /**
  * Some servers return 404 or 500 until they have loaded, so a new version gets at least twice the time of the released
- * one. A user who has set `readyTimeout` has asked for the whole wait.
+ * one. A user who has set `readyTimeout` has asked for the whole wait, and the version of a rollback can be slower.
  *
  * @param startMs how long the released version took to start, if that is recorded
  */
 export const choosePatience = (config: LabConfig, startMs?: number): number | undefined =>
-  startMs === undefined || isSet(config, "readyTimeout") ? undefined : 2 * startMs;
+  startMs === undefined || config.rollback || isSet(config, "readyTimeout")
+    ? undefined
+    : 2 * startMs;

@@ -14,7 +14,7 @@ import { repair } from "./repair";
 import { listChoices, listEarlierPorts, type Change, type Choice } from "./rollback/choices";
 import { decideDefault, explainRefusal } from "./rollback/defaultChoice";
 import { findRemovedImages, isAvailable, refuseIfRemoved } from "./rollback/removedImages";
-import { inspectLab, toShortId } from "./site/inventory";
+import { inspectLab, toShortId, type SiteInventory } from "./site/inventory";
 import { isLocked } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
@@ -26,8 +26,10 @@ import { formatTable } from "./cli/table";
 const DATA_NOTE =
   "Database migrations and other changes to the data stay. If the earlier version\ncannot use the current data, it fails to start or returns errors.";
 
+const UP = ["up", "--yes", "--skip-preview", "--suppress-outputs"];
+
 const STAY_NOTE =
-  "The newest version has not been released, and the nodes still have the last\ngood release. There is nothing to undo.";
+  "The newest version has not been released, and the nodes still have the image\nof the last good release. There is nothing to undo.";
 
 /** On a Swarm, only the registry may have the image. */
 async function readBuildTime(id: string): Promise<Date | undefined> {
@@ -90,7 +92,7 @@ async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise
 /** Pins the version if the update has recorded it, because another rollback would then go further back. */
 async function applyPin(stack: Stack, pin: string, { release }: HostingState): Promise<void> {
   try {
-    await runWithPin(stack, pin, "up", "--yes", "--skip-preview", "--suppress-outputs");
+    await runWithPin(stack, pin, ...UP);
   } catch (error) {
     const recorded = (await stack.readState().catch(reportedElsewhere))?.release;
     if (listChanged(releasedImagesOf(release), releasedImagesOf(recorded)).length > 0) {
@@ -121,10 +123,17 @@ async function isForward({ changes }: Choice): Promise<boolean> {
   return (await Promise.all(changes.map(isNewer))).every(Boolean);
 }
 
-/** Pins the version that serves, so that a second rollback goes further back. That needs no update. */
-function stay(stack: Stack, { release }: HostingState, hasEarlier: boolean): void {
-  writeStackConfig(stack.name, "rollback", JSON.stringify(currentVersionOf(release!)));
-  if (hasEarlier) console.log("To go further back, run this command again.");
+/** Pins the released version, so that a second rollback goes further back. Only a site with stopped parts needs an update. */
+async function stay(stack: Stack, { release }: HostingState, site?: SiteInventory): Promise<void> {
+  const pin = JSON.stringify(currentVersionOf(release!));
+  writeStackConfig(stack.name, "rollback", pin);
+  if (release!.__previous) console.log("To go further back, run this command again.");
+  const { containers = [], stopped = [] } = site ?? {};
+  const hasNode = containers.some(({ role }) => role === "backend");
+  if (!hasNode || stopped.length > 0 || containers.some(({ state }) => state !== "running")) {
+    console.log("Parts of the site do not run, so this starts them with that release.\n");
+    await runWithPin(stack, pin, ...UP);
+  }
   console.log(formatPinNotice(stack));
 }
 
@@ -135,7 +144,8 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   // A rollback or an update that was killed has left its lock.
   if (isLocked(stack.name)) await repair(stack);
   const state = await stack.readState();
-  const choices = listChoices(state, await inspectLab(stack.name, state));
+  const site = await inspectLab(stack.name, state);
+  const choices = listChoices(state, site);
   const isPinned = stack.readSetting("rollback") !== undefined;
   const byDefault = decideDefault(state, choices, isPinned);
   if (byDefault.kind === "stay") console.log(STAY_NOTE);
@@ -150,7 +160,8 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
       : canChoose && (await choose(choices, removed, false));
   if (choice) return restore(stack, state, choice, { isAnyAvailable, isConfirmed, removed });
   if (byDefault.kind === "stay") {
-    stay(stack, state, choices.length > 0);
+    if (isConfirmed) await stay(stack, state, site);
+    else console.log("Nothing was changed.");
     return 0;
   }
   const hint = `To restore an earlier image anyway, choose it in a terminal:\n\n  npx scaling-lab rollback --stack ${stack.name}`;

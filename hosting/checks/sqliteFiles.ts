@@ -1,10 +1,10 @@
 /** Recognizes SQLite databases among the files of a project. */
-import { closeSync, globSync, openSync, readSync, statSync, type Dirent } from "node:fs";
-import { basename, join, matchesGlob, relative, resolve } from "node:path";
-import { readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { listEntries } from "../../lib/engine/buildFiles";
+import type { BuildFiles } from "../../lib/engine/dockerignore";
 import { ifAccessible } from "../../lib/engine/errors";
 
-const NAMES = "**/*.{db,sqlite,sqlite3}";
+const USUAL_NAME = /\.(db|sqlite3?)$/;
 const HEADER = Buffer.from("SQLite format 3\0");
 
 function readHeader(path: string): Buffer {
@@ -21,17 +21,14 @@ function readHeader(path: string): Buffer {
 export function isSqliteFile(path: string): boolean {
   if (!ifAccessible(() => statSync(path).isFile())) return false;
   const header = ifAccessible(() => readHeader(path));
-  return header?.length ? header.equals(HEADER) : matchesGlob(basename(path), NAMES);
+  return header?.length ? header.equals(HEADER) : USUAL_NAME.test(path);
 }
 
 /** The databases with a usual name in a folder of a build context. Both are relative to the context. */
 export function findSqliteFiles(files: BuildFiles, folder: string): string[] {
-  const ignored = readIgnored(files);
-  const pathOf = ({ parentPath, name }: Dirent) => relative(files.folder, join(parentPath, name));
-  const entries = globSync(NAMES, {
-    cwd: resolve(files.folder, folder),
-    withFileTypes: true,
-    exclude: (entry) => pathOf(entry) !== "" && ignored.has(pathOf(entry)),
-  });
-  return entries.map(pathOf).filter((path) => isSqliteFile(join(files.folder, path)));
+  // The build reports a folder that it cannot read.
+  const entries = ifAccessible(() => [...listEntries(files, folder)]) ?? [];
+  return entries
+    .filter(({ path, source }) => USUAL_NAME.test(path) && isSqliteFile(source))
+    .map(({ path }) => path);
 }

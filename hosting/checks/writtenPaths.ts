@@ -27,11 +27,15 @@ export interface WrittenPath {
 /** Skips what the Dockerfile copies by name. */
 export function listWrittenPaths(app: Sources): WrittenPath[] {
   const written = new Map<string, WrittenPath>();
+  const searched = new Set<string>();
   for (const files of listContexts(app)) {
     for (const { service, source } of listWritableMounts(app)) {
+      // Services often share a build and a mount. Each path is listed once, with the first of them.
+      const search = `${findIgnoreFile(files)} ${source}`;
+      if (searched.has(search)) continue;
+      searched.add(search);
       for (const { kind, path } of findWritten(source, files)) {
         if (readIgnored(files).has(path) || isCopied(path, files)) continue;
-        // Several services can mount the same path. It is listed once, with the first of them.
         const key = join(findIgnoreFile(files), path);
         if (!written.has(key)) written.set(key, { service, kind, path, files });
       }
@@ -67,7 +71,7 @@ function findWritten(source: string, files: BuildFiles): Pick<WrittenPath, "kind
 const isFolder = (path: string) => !existsSync(path) || statSync(path).isDirectory();
 
 /** Whether a build would fail without a path, because a line such as `COPY uploads /uploads` names it. */
-function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
+export function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
   const { instructions } = parseDockerfile(readDockerfile(dockerfile));
   const copies = instructions.filter(({ name }) => name === "COPY" || name === "ADD");
   const names = copies.flatMap(({ words }) => words);

@@ -1,15 +1,18 @@
 /** Finds the changes of an update that `rollback` could not undo, because it restores only images. */
-import { basename, resolve } from "node:path";
+import { matchesGlob, relative, resolve } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import type { App } from "../../lib/plan/app";
+import { readUnattended } from "../../lib/pulumi/unattended";
 import { listChangedFiles } from "../../lib/state/fileSources";
 import type { StackState } from "../../lib/state/stackState";
 import type { OutsideImage } from "../../lib/state/versions";
 import { listChangedSources, mergeSources, readSettingSources } from "../../summary/sources";
 import { findRecordedSources } from "../../summary/state";
 import { isWithin } from "../checks/mountedFiles";
-import { hasTrackedFiles } from "../checks/writtenPaths";
-import { listContexts, listSourceFolders } from "../compose/buildContexts";
+import { hasTrackedFiles, isCopied } from "../checks/writtenPaths";
+import { listSourceFolders } from "../compose/buildContexts";
+import type { Service } from "../compose/model";
 import { isConfigMount } from "../compose/sharedData";
 import { readComposeSources } from "../compose/sources";
 
@@ -17,8 +20,11 @@ import { readComposeSources } from "../compose/sources";
 const RESTART_VARIABLE = "RESTARTED";
 
 /** These files decide which packages the image has, even if they are mounted too. */
-const PACKAGE_LIST =
-  /^(package\.json|composer\.json|requirements.*\.txt|pyproject\.toml|Pipfile|Gemfile|go\.(mod|sum)|.*[.-]lock(\.json|\.yaml)?)$/;
+const PACKAGE_LISTS = [
+  "**/{package.json,composer.json,Gemfile,go.mod,go.sum,pom.xml,build.gradle*,mix.exs}",
+  "**/{requirements*.txt,requirements/*,pyproject.toml,setup.py,Pipfile}",
+  "**/*{.lock,-lock.json,-lock.yaml}",
+];
 
 /**
  * @param nodeServices the services of a compose file that run on nodes
@@ -31,35 +37,50 @@ export function findChangesOutsideImage(
   recorded: StackState,
 ): OutsideImage | undefined {
   const last = findRecordedSources(recorded);
-  if (!last || config.rollback) return undefined;
+  if (!last || config.rollback || readUnattended()) return undefined;
   const current = mergeSources(
     readSettingSources(config),
     app.compose && readComposeSources(app.compose),
   );
   const settings = listChangedSources(last.settings, current);
 
-  const mounts = listSourceMounts(app, nodeServices);
-  if (mounts.length > 0 && !settings.some((name) => /\.(build|image)\b/.test(name))) {
-    const dockerfiles = listContexts(app).map(({ dockerfile }) => resolve(dockerfile));
-    const isMountedSource = (path: string) =>
-      mounts.some((mount) => isWithin(resolve(path), mount)) &&
-      !dockerfiles.includes(resolve(path)) &&
-      !PACKAGE_LIST.test(basename(path));
+  const services = nodeServices.map((name) => app.compose!.model.services[name]);
+  const hasNewBuild = settings.some((name) => /\.(build|image)\b/.test(name));
+  // Reading all files takes time, and a preview records nothing.
+  if (!hasNewBuild && !pulumi.runtime.isDryRun() && services.some(mountsSource)) {
     const names = listChangedFiles(last.files, listSourceFolders(app));
-    if (names.length > 0 && names.every(isMountedSource)) return { kind: "mounted source", names };
+    if (names.length > 0 && names.every((name) => isMountedSource(resolve(name), services))) {
+      return { kind: "mounted source", names };
+    }
   }
 
   const names = settings.filter((name) => isVariable(name, config, app, nodeServices));
   return names.length > 0 ? { kind: "variables", names } : undefined;
 }
 
-/** A single mounted file is configuration. */
-function listSourceMounts({ compose }: App, nodeServices: string[]): string[] {
-  return nodeServices
-    .flatMap((name) => compose!.model.services[name].volumes ?? [])
-    .filter((volume) => volume.type === "bind" && !isConfigMount(volume))
-    .map(({ source }) => source!)
-    .filter(hasTrackedFiles);
+const listFolderMounts = ({ volumes = [] }: Service): string[] =>
+  volumes.flatMap((volume) =>
+    volume.type === "bind" && !isConfigMount(volume) ? volume.source! : [],
+  );
+
+/** A single mounted file is configuration, and has no tracked files in it. */
+const mountsSource = (service: Service) => listFolderMounts(service).some(hasTrackedFiles);
+
+/** Whether each service that has the file in its build context uses the mounted one, and the build only copies it. */
+function isMountedSource(file: string, services: Service[]): boolean {
+  const users = services.filter(({ build }) => build && isWithin(file, build.context));
+  const usesMounted = (service: Service) => {
+    const { context, dockerfile: name = "Dockerfile" } = service.build!;
+    const dockerfile = resolve(context, name);
+    const path = relative(context, file);
+    return (
+      listFolderMounts(service).some((mount) => isWithin(file, mount) && file !== mount) &&
+      file !== dockerfile &&
+      !isCopied(path, { folder: context, dockerfile }) &&
+      !PACKAGE_LISTS.some((pattern) => matchesGlob(path, pattern))
+    );
+  };
+  return users.length > 0 && users.every(usesMounted);
 }
 
 /** @param name as the summary names a cause, such as `appEnv.LANGUAGE` or `web.environment` */

@@ -1,6 +1,7 @@
 import { dockerStarter, type NodeStarter } from "../../rollout/resources/starter";
 import { startNode, type ComposeNodeInputs } from "./composeNode";
 import { isServicePending } from "./serviceSteps";
+import { WorkerUpdate } from "./workerUpdate";
 
 const isComposeNode = (inputs: object): inputs is ComposeNodeInputs => "service" in inputs;
 
@@ -13,4 +14,8 @@ export const composeStarter: NodeStarter = {
     isComposeNode(inputs) ? startNode(inputs, context) : dockerStarter.start(inputs, context),
 
   isServicePending: async (inputs) => isComposeNode(inputs) && isServicePending(inputs.__project),
+
+  async startWaitingWorkers(inputs, signal) {
+    if (isComposeNode(inputs)) await WorkerUpdate.startWaiting(inputs.__project, signal);
+  },
 };

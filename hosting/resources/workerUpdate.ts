@@ -12,6 +12,7 @@ import { hasSameSettings } from "../compose/changes";
 import { listReplicas } from "../compose/containers";
 import { listChangedCopies } from "../compose/copiedFiles";
 import { imageOf } from "../compose/model";
+import { nodesProjectOf } from "../compose/nodeModel";
 import { readLocalImageId } from "../compose/outdated";
 import { selectReplicas } from "../compose/replicas";
 import { runCompose } from "../compose/run";
@@ -68,6 +69,14 @@ export class WorkerUpdate {
     const update = inProgress.get(project);
     await update?.startStopped(update.stopped, signal);
     update?.end();
+  }
+
+  /** Starts the workers of {@link stopDependents} before the update ends. A failure still restores them. */
+  static async startWaiting(nodesProject: string, signal: AbortSignal): Promise<void> {
+    for (const [project, update] of inProgress) {
+      if (nodesProjectOf(project) === nodesProject)
+        await update.startStopped(update.stopped, signal);
+    }
   }
 
   /** Stops those of the workers that get a new image together with their nodes. Their tasks queue up. */

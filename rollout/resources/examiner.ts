@@ -20,6 +20,7 @@ import { suffixOf } from "../../lib/settings/nodeName";
 import type { HealthCheck } from "../../lib/settings/version";
 import { containerNameOf, type StepProperties } from "../inputs";
 import { nameById, retryUntilDone, sendToBalancer, SLOW_POLL_INTERVAL_MS } from "./balancer";
+import type { Surge } from "./containers";
 import { selectIfNew } from "./health/visitorCheck";
 import { StartupWatcher, type WatchTargets } from "./health/watch";
 import { GateFailure, type Examiner, type WatchOptions } from "./stage";
@@ -34,7 +35,7 @@ const acceptsRedirect = ({ status }: HealthCheck) => isHealthyStatus(302, status
 const isServerError = ({ status = 0 }: LastPage) => status >= 500;
 const mayBeStarting = ({ status = 0 }: LastPage) => status >= 502 && status <= 504;
 
-export function connectExaminer(step: StepProperties, context: Context): Examiner {
+export function connectExaminer(step: StepProperties, context: Context, surge?: Surge): Examiner {
   const { balancer, __currentPort: currentPort, __health: health } = step;
   const readySeconds = context.timeoutSeconds - step.__drainTimeout;
   const containerOf = (node: string) => connectDocker().getContainer(containerNameOf(step, node));
@@ -84,11 +85,18 @@ export function connectExaminer(step: StepProperties, context: Context): Examine
     const signal = AbortSignal.any([context.signal, finished.signal]);
     const watcher = new StartupWatcher({ ...awaited, waitingFor: [name] }, context);
     context.log("info", `waiting for the healthcheck of ${name}`, true);
-    const testing = poll(
-      () => runHealthcheck(info.Id, check, signal),
-      (failure) => failure === undefined,
-      { everyMs: SLOW_POLL_INTERVAL_MS, signal, withinMs },
-    );
+    const repeatTest = () =>
+      poll(
+        () => runHealthcheck(info.Id, check, signal),
+        (failure) => failure === undefined,
+        { everyMs: SLOW_POLL_INTERVAL_MS, signal, withinMs: withinMs / 2 },
+      );
+    const testing = repeatTest().then(async (failure) => {
+      if (!failure) return undefined;
+      // The test may look for a worker, which would otherwise start only after the rollout.
+      await surge?.starter.startWaitingWorkers?.(surge.nodes[0].container, context.signal);
+      return repeatTest();
+    });
     const failure = await Promise.race([testing, watcher.follow(signal)]).finally(() =>
       finished.abort(),
     );

@@ -53,7 +53,7 @@ export class Session {
     const fallback = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
     return {
       traffic: hasBalancer ? traffic : fallback,
-      examiner: connectExaminer(step, context),
+      examiner: connectExaminer(step, context, surge),
       containers: connectContainers(step, context, surge),
       originals: connectOriginals(step, context),
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),

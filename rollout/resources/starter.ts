@@ -12,6 +12,8 @@ export interface NodeStarter {
   start(inputs: object, context: Context): Promise<string>;
   /** Whether the node may have to wait for a database or a job that this update has started. */
   isServicePending?(inputs: object): Promise<boolean>;
+  /** Starts the workers that this update has stopped until the nodes have the new version. */
+  startWaitingWorkers?(inputs: object, signal: AbortSignal): Promise<void>;
 }
 
 /** Starts nodes from the inputs of a `docker.Container`. ../components/checkNodeArgs.ts names what they do not get. */

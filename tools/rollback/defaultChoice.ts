@@ -25,10 +25,12 @@ export function decideDefault(
   const isReleased = ({ version }: Choice) => listChanged(released, imagesOf(version)).length === 0;
   // The last release is a choice only if something else runs, as after half a release or half a rollback.
   if (!state.release || choices.some(isReleased)) return { kind: "restore" };
+  // The user has rolled back before, and wants to go further.
+  if (isPinned) return { kind: "restore" };
   const hasNewerImage = Object.entries(state.deployed).some(
     ([service, image]) => service in released && toShortId(image) !== toShortId(released[service]),
   );
-  if (!isPinned && (hasNewerImage || hasUnfinishedUpdate(state))) return { kind: "stay" };
+  if (hasNewerImage || hasUnfinishedUpdate(state)) return { kind: "stay" };
   const changes = state.release.__outsideImage;
   return changes ? { kind: "refuse", changes } : { kind: "restore" };
 }

@@ -242,11 +242,18 @@ describe.each<[string, Partial<RecordedResource>[]]>([
   });
 
   test.each([
-    ["", 2],
-    ["1", 1],
-  ])("the answer %j in a terminal leads to version %d", async (answer, version) => {
+    ["", undefined],
+    ["1", id(1)],
+  ])("the answer %j in a terminal pins the image %s", async (answer, image) => {
     expect(await answerInTerminal(answer)).toBe(0);
-    expect(stack.readSetting("rollback")).toMatchObject({ image: id(version) });
+    expect(stack.readSetting("rollback")?.image).toBe(image);
+  });
+
+  test("a site that is down is started with the last good release", async () => {
+    setRunning({});
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+    expect(runPulumi).toHaveBeenCalledWith(expect.arrayContaining(["up"]), expect.anything());
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(2) });
   });
 });
 
@@ -271,6 +278,14 @@ describe("after a release that has changed only a variable", () => {
   test("a version that the user chooses is restored", async () => {
     expect(await answerInTerminal("1")).toBe(0);
     expect(stack.readSetting("rollback")).toMatchObject({ image: id(1) });
+  });
+
+  test("after a later rejection, a second rollback goes further back", async () => {
+    mockResources[0] = builtResource(3);
+    for (const version of [2, 1]) {
+      expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+      expect(stack.readSetting("rollback")).toMatchObject({ image: id(version) });
+    }
   });
 
   test("half of a later release is still undone", async () => {

@@ -2,7 +2,7 @@
 import { scenario } from "../../../support/jest/scenario";
 import { eventually } from "../../../support/lab/observe";
 import { ROLLBACK, UP } from "../../../support/projects/releasingTeam";
-import { SmallServices, WEB } from "../../../support/projects/smallServices";
+import { APP, IDLE, SmallServices, WEB } from "../../../support/projects/smallServices";
 import { underFewVisitors } from "../../../support/traffic/fewVisitors";
 
 const RESTORED = "Serving now: s1 (previous version).";
@@ -87,3 +87,25 @@ for (const { line, order, web } of ORDERS) {
     });
   });
 }
+
+describe("a healthcheck that needs a worker which waits for the nodes", () => {
+  const site = new SmallServices("e2e-gates-worker");
+  afterAll(() => site.removeSite());
+
+  test("passes, and a rejection restores that worker", async () => {
+    const volumes = ["data:/data"];
+    const healthcheck = { test: "cmp version /data/version && test ! -e bad", interval: "1h" };
+    const command = `sh -c 'cp version /data; ${IDLE}'`;
+    await site.prepare({
+      web: { ...WEB, healthcheck, volumes },
+      worker: { ...APP, command, depends_on: ["web"], volumes },
+    });
+    site.configure({ readyTimeout: 12 });
+    await site.type(UP);
+    site.write({ "app/version": "2" });
+    await site.type(UP);
+    site.write({ "app/version": "3", "app/bad": "" });
+    expect(await site.fail(UP)).toContain(RESTORED);
+    expect(await site.type("docker exec shop-worker-1 cat version")).toBe("2");
+  });
+});

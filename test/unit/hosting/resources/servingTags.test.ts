@@ -6,7 +6,10 @@ import { chooseServingImages, unreleasedTagOf } from "../../../../hosting/resour
 
 const build = { context: "/shop" };
 const services = {
-  web: { build, depends_on: { migrate: { condition: "service_completed_successfully" } } },
+  web: {
+    build,
+    depends_on: { migrate: { condition: "service_completed_successfully", required: true } },
+  },
   worker: { build, restart: "always" },
   migrate: { build },
   assets: { build: { context: "/assets" } },

@@ -146,7 +146,7 @@ describe("a SQLite database", () => {
     ["is mounted itself", ".", "app/db.sqlite3", "app/db.sqlite3"],
     ["is mounted itself, with any name", ".", "app/store", "app/store"],
     ["is in the mounted build context", ".", ".", "db.sqlite3"],
-    ["is in mounted source code", ".", "app", "app/instance/shop.db"],
+    ["is in mounted source code", ".", "app", "app/.data/shop.db"],
     ["is in a build context below the mount", "app", ".", "app/shop.db"],
   ])("that %s changes no image after init", (_, context, mount, path) => {
     write("app/main.py");
