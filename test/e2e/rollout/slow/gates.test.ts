@@ -89,7 +89,7 @@ for (const { line, order, web } of ORDERS) {
 }
 
 describe("a healthcheck that needs a worker which waits for the nodes", () => {
-  const site = new SmallServices("e2e-gates-worker");
+  const site = new SmallServices("e2e-gates-beat");
   afterAll(() => site.removeSite());
 
   test("passes, and a rejection restores that worker", async () => {
