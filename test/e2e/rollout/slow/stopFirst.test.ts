@@ -57,6 +57,8 @@ test("a version that exits after 11 s is rejected at its second crash", async ()
 });
 
 test("a version that returns 500 to everything is rejected while requests wait", async () => {
+  // This release measures the start. rollout/typicalSite.test.ts has only the estimate of a first deployment.
+  await site.type(UP);
   site.edit("app/server.py", "else 200", "else 500");
   site.write({ "app/start.sh": "echo PAYMENT_KEY is not set" });
   const { lost, output } = await underLoad(() => site.fail(UP));
