@@ -140,14 +140,25 @@ async function stay(stack: Stack, { release }: HostingState, site?: SiteInventor
 const formatPinNotice = ({ name }: Stack) =>
   `The site stays on this version. To deploy the application again, run:\n\n  ${commandToLeaveRollback(name)}`;
 
+/** On a Swarm, the container may be on another engine. */
+async function readNodeEnv(site?: SiteInventory): Promise<string[] | undefined> {
+  const node = site?.containers.find(({ engine, name }) => name === "s1" && !engine);
+  const info =
+    node && (await connectDocker().getContainer(node.id).inspect().catch(ignoreNotFound));
+  return info?.Config.Env;
+}
+
 async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   // A rollback or an update that was killed has left its lock.
   if (isLocked(stack.name)) await repair(stack);
   const state = await stack.readState();
   const site = await inspectLab(stack.name, state);
   const choices = listChoices(state, site);
-  const isPinned = stack.readSetting("rollback") !== undefined;
-  const byDefault = decideDefault(state, choices, isPinned);
+  const byDefault = decideDefault(state, choices, {
+    isPinned: stack.readSetting("rollback") !== undefined,
+    appEnv: stack.readSetting("appEnv"),
+    nodeEnv: await readNodeEnv(site),
+  });
   if (byDefault.kind === "stay") console.log(STAY_NOTE);
   if (byDefault.kind === "refuse") console.log(explainRefusal(byDefault.changes, stack.name));
 

@@ -17,7 +17,7 @@ import { isConfigMount } from "../compose/sharedData";
 import { readComposeSources } from "../compose/sources";
 
 /** The manual's way to restart the nodes. */
-const RESTART_VARIABLE = "RESTARTED";
+export const RESTART_VARIABLE = "RESTARTED";
 
 /** These files decide which packages the image has, even if they are mounted too. */
 const PACKAGE_LISTS = [

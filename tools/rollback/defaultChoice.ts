@@ -1,4 +1,5 @@
 /** Decides what `rollback` does unless the user chooses a version. Pure functions. */
+import { RESTART_VARIABLE } from "../../hosting/release/outsideImage";
 import { hasUnfinishedUpdate } from "../../hosting/release/record";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf, listChanged } from "../../lib/settings/version";
@@ -15,22 +16,37 @@ export type DefaultChoice =
   /** No earlier image would undo the last release. */
   | { kind: "refuse"; changes: OutsideImage };
 
-/** @param isPinned whether the stack has the setting `rollback` */
+export interface Circumstances {
+  /** Whether the stack has the setting `rollback`. */
+  isPinned: boolean;
+  appEnv: Record<string, string>;
+  /** A node's variables, each as `NAME=value`; undefined if there is no node. */
+  nodeEnv?: string[];
+}
+
+/** The state has no trace of a rejected change of `appEnv`. Routed services and secrets have objects as their values. */
+const hasUnreleasedVariable = ({ appEnv, nodeEnv }: Circumstances) =>
+  nodeEnv !== undefined &&
+  Object.entries(appEnv)
+    .filter(([name, value]) => name !== RESTART_VARIABLE && !value.startsWith("{"))
+    .some(([name, value]) => !nodeEnv.includes(`${name}=${value}`));
+
 export function decideDefault(
   state: HostingState,
   choices: Choice[],
-  isPinned: boolean,
+  circumstances: Circumstances,
 ): DefaultChoice {
   const released = releasedImagesOf(state.release);
   const isReleased = ({ version }: Choice) => listChanged(released, imagesOf(version)).length === 0;
   // The last release is a choice only if something else runs, as after half a release or half a rollback.
   if (!state.release || choices.some(isReleased)) return { kind: "restore" };
   // The user has rolled back before, and wants to go further.
-  if (isPinned) return { kind: "restore" };
+  if (circumstances.isPinned) return { kind: "restore" };
   const hasNewerImage = Object.entries(state.deployed).some(
     ([service, image]) => service in released && toShortId(image) !== toShortId(released[service]),
   );
-  if (hasNewerImage || hasUnfinishedUpdate(state)) return { kind: "stay" };
+  if (hasNewerImage || hasUnfinishedUpdate(state) || hasUnreleasedVariable(circumstances))
+    return { kind: "stay" };
   const changes = state.release.__outsideImage;
   return changes ? { kind: "refuse", changes } : { kind: "restore" };
 }

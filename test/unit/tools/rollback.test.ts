@@ -36,6 +36,7 @@ jest.mock("../../../tools/site/inventory", () => ({
 let mockRemoved: string[];
 jest.mock("../../../lib/engine/connect", () => ({
   connectDocker: () => ({
+    getContainer: () => ({ inspect: async () => ({ Config: { Env: ["MODE=a"] } }) }),
     getImage: (image: string) => ({
       inspect: async () => (mockRemoved.includes(image) ? undefined : { Created: 0 }),
     }),
@@ -255,6 +256,17 @@ describe.each<[string, Partial<RecordedResource>[]]>([
     expect(runPulumi).toHaveBeenCalledWith(expect.arrayContaining(["up"]), expect.anything());
     expect(stack.readSetting("rollback")).toMatchObject({ image: id(2) });
   });
+});
+
+test.each([
+  ["a rejected value", { MODE: "b" }, 2],
+  ["the released value", { MODE: "a" }, 1],
+  ["a restart", { RESTARTED: "today" }, 1],
+  ["a secret, or a routed service", { KEY: { secure: "v1:x" }, api: { MODE: "b" } }, 1],
+])("if appEnv has %s", async (_, appEnv, version) => {
+  writeFileSync(file, `${SETTINGS}  shop:appEnv: ${JSON.stringify(appEnv)}\n`);
+  await rollback.run({ yes: true }, [], context);
+  expect(stack.readSetting("rollback")).toMatchObject({ image: id(version) });
 });
 
 describe("after a release that has changed only a variable", () => {
