@@ -71,7 +71,7 @@ function findWritten(source: string, files: BuildFiles): Pick<WrittenPath, "kind
 const isFolder = (path: string) => !existsSync(path) || statSync(path).isDirectory();
 
 /** Whether a build would fail without a path, because a line such as `COPY uploads /uploads` names it. */
-export function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
+function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
   const { instructions } = parseDockerfile(readDockerfile(dockerfile));
   const copies = instructions.filter(({ name }) => name === "COPY" || name === "ADD");
   const names = copies.flatMap(({ words }) => words);

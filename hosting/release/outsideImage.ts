@@ -1,5 +1,5 @@
 /** Finds the changes of an update that `rollback` could not undo, because it restores only images. */
-import { matchesGlob, relative, resolve } from "node:path";
+import { resolve } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import type { App } from "../../lib/plan/app";
@@ -9,22 +9,12 @@ import type { StackState } from "../../lib/state/stackState";
 import type { OutsideImage } from "../../lib/state/versions";
 import { listChangedSources, mergeSources, readSettingSources } from "../../summary/sources";
 import { findRecordedSources } from "../../summary/state";
-import { isWithin } from "../checks/mountedFiles";
-import { hasTrackedFiles, isCopied } from "../checks/writtenPaths";
 import { listSourceFolders } from "../compose/buildContexts";
-import type { Service } from "../compose/model";
-import { isConfigMount } from "../compose/sharedData";
 import { readComposeSources } from "../compose/sources";
+import { isMountedSource, mountsSource } from "./mountedSource";
 
 /** The manual's way to restart the nodes. */
 export const RESTART_VARIABLE = "RESTARTED";
-
-/** These files decide which packages the image has, even if they are mounted too. */
-const PACKAGE_LISTS = [
-  "**/{package.json,composer.json,Gemfile,go.mod,go.sum,pom.xml,build.gradle*,mix.exs}",
-  "**/{requirements*.txt,requirements/*,pyproject.toml,setup.py,Pipfile}",
-  "**/*{.lock,-lock.json,-lock.yaml}",
-];
 
 /**
  * @param nodeServices the services of a compose file that run on nodes
@@ -56,31 +46,6 @@ export function findChangesOutsideImage(
 
   const names = settings.filter((name) => isVariable(name, config, app, nodeServices));
   return names.length > 0 ? { kind: "variables", names } : undefined;
-}
-
-const listFolderMounts = ({ volumes = [] }: Service): string[] =>
-  volumes.flatMap((volume) =>
-    volume.type === "bind" && !isConfigMount(volume) ? volume.source! : [],
-  );
-
-/** A single mounted file is configuration, and has no tracked files in it. */
-const mountsSource = (service: Service) => listFolderMounts(service).some(hasTrackedFiles);
-
-/** Whether each service that has the file in its build context uses the mounted one, and the build only copies it. */
-function isMountedSource(file: string, services: Service[]): boolean {
-  const users = services.filter(({ build }) => build && isWithin(file, build.context));
-  const usesMounted = (service: Service) => {
-    const { context, dockerfile: name = "Dockerfile" } = service.build!;
-    const dockerfile = resolve(context, name);
-    const path = relative(context, file);
-    return (
-      listFolderMounts(service).some((mount) => isWithin(file, mount) && file !== mount) &&
-      file !== dockerfile &&
-      !isCopied(path, { folder: context, dockerfile }) &&
-      !PACKAGE_LISTS.some((pattern) => matchesGlob(path, pattern))
-    );
-  };
-  return users.length > 0 && users.every(usesMounted);
 }
 
 /** @param name as the summary names a cause, such as `appEnv.LANGUAGE` or `web.environment` */

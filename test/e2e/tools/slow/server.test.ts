@@ -185,7 +185,7 @@ test("a preview shows what a pull request would change, and changes nothing", as
     "git switch --create pull-request && npx pulumi config set nodeCount 3 --stack server",
   );
   // Another port needs a new balancer.
-  await runCommand("npx pulumi config set adminPort 0 --stack server");
+  await runCommand("npx pulumi config set statsPort 0 --stack server");
   await commit("fifth");
   await runCommand("git push origin HEAD:refs/pull/1/merge; git switch main");
   const before = await runCommand(`docker ps --quiet --filter name=${NAME}-`);

@@ -150,11 +150,11 @@ describe("a site that mounts its source and a SQLite file", () => {
     });
 
     test.step("a release of mounted source, rollback changes nothing", async () => {
-      site.write({ "app/version": "2" });
+      site.edit("app/server.py", /$/, "# A newer version.\n");
       await site.type(UP);
       const startTime = await site.startTimeOf("s1");
       const output = await site.fail(ROLLBACK);
-      expect(output).toMatch(/mounted source: \S*app\/version[^]*git revert/);
+      expect(output).toMatch(/mounted source: \S*app\/server\.py[^]*git revert/);
       expect(await site.startTimeOf("s1")).toBe(startTime);
     });
 
