@@ -126,6 +126,12 @@ export type GuardRequest = pulumi.Unwrap<GuardInputs> & { id?: string };
 /** Ends the result of a step whose canary check has passed with a warning of errors, so that the verdict can say so. */
 export const WITH_ERRORS = " with errors";
 
+/** The part of a step's time limit in which its nodes have to become healthy. */
+export const readySecondsOf = (
+  step: StepProperties,
+  { timeoutSeconds }: { timeoutSeconds: number },
+) => timeoutSeconds - step.__drainTimeout;
+
 /** Identifies a service among all sites of a program. */
 export const serviceKeyOf = ({
   balancer,

@@ -26,10 +26,11 @@ export interface WrittenPath {
 
 /** Skips what the Dockerfile copies by name. */
 export function listWrittenPaths(app: Sources): WrittenPath[] {
+  const mounts = listWritableMounts(app);
   const written = new Map<string, WrittenPath>();
   const searched = new Set<string>();
   for (const files of listContexts(app)) {
-    for (const { service, source } of listWritableMounts(app)) {
+    for (const { service, source } of mounts) {
       // Services often share a build and a mount. Each path is listed once, with the first of them.
       const search = `${findIgnoreFile(files)} ${source}`;
       if (searched.has(search)) continue;
@@ -81,7 +82,7 @@ function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
 const git = (folder: string, ...args: string[]) =>
   spawnSync("git", args, { cwd: folder, encoding: "utf8" });
 
-const isTracked = (file: string) =>
+export const isTracked = (file: string): boolean =>
   git(dirname(file), "ls-files", "--error-unmatch", basename(file)).status === 0;
 
 /** Whether git tracks a file in a folder, apart from placeholders such as `.gitkeep`. */

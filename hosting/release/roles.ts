@@ -89,7 +89,7 @@ export function assignRoles(
   });
 }
 
-const isAwaited = ({ services }: ComposeModel, name: string) =>
+export const isAwaited = ({ services }: ComposeModel, name: string): boolean =>
   Object.values(services).some(
     ({ depends_on }) => depends_on?.[name]?.condition === "service_completed_successfully",
   );

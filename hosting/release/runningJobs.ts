@@ -6,7 +6,7 @@ import type Docker from "dockerode";
 import { nameOf } from "../../lib/engine/containerName";
 import { listContainers, serviceOf } from "../compose/containers";
 import type { ComposeModel } from "../compose/model";
-import { assignRoles, listAwaitedJobs } from "./roles";
+import { isAwaited } from "./roles";
 
 export interface RunningJob {
   service: string;
@@ -19,7 +19,7 @@ export function selectRunningJobs(
   ...models: ComposeModel[]
 ): RunningJob[] {
   const jobs = models.flatMap((model) =>
-    listAwaitedJobs(assignRoles({ model, nodeServices: [] }, {})),
+    Object.keys(model.services).filter((name) => isAwaited(model, name)),
   );
   return containers.flatMap((container) => {
     const service = serviceOf(container, models[0].name);

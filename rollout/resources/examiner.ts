@@ -18,7 +18,7 @@ import type { Context } from "../../lib/provider/resourceType";
 import { formatSet } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import type { HealthCheck } from "../../lib/settings/version";
-import { containerNameOf, type StepProperties } from "../inputs";
+import { readySecondsOf, containerNameOf, type StepProperties } from "../inputs";
 import { nameById, retryUntilDone, sendToBalancer, SLOW_POLL_INTERVAL_MS } from "./balancer";
 import type { Surge } from "./containers";
 import { selectIfNew } from "./health/visitorCheck";
@@ -37,7 +37,7 @@ const mayBeStarting = ({ status = 0 }: LastPage) => status >= 502 && status <= 5
 
 export function connectExaminer(step: StepProperties, context: Context, surge?: Surge): Examiner {
   const { balancer, __currentPort: currentPort, __health: health } = step;
-  const readySeconds = context.timeoutSeconds - step.__drainTimeout;
+  const readySeconds = readySecondsOf(step, context);
   const containerOf = (node: string) => connectDocker().getContainer(containerNameOf(step, node));
   const readLog = async (node: string) => formatLog(node, await readLastRun(containerOf(node)));
 

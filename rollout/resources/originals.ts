@@ -12,7 +12,12 @@ import {
 import { reloadProxy } from "../../lib/engine/reloadProxy";
 import { BALANCER_NAME, RELAY_NAME } from "../../lib/plan/topology";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
-import { containerNameOf, type MigrationInputs, type StepProperties } from "../inputs";
+import {
+  readySecondsOf,
+  containerNameOf,
+  type MigrationInputs,
+  type StepProperties,
+} from "../inputs";
 import {
   awaitPath,
   explainUnconfirmed,
@@ -39,7 +44,7 @@ export function connectOriginals(
     (await docker.getContainer(name).inspect().catch(ignoreNotFound))?.State.Running ?? false;
   return {
     probe(nodes, ids, isSiteDown) {
-      const readySeconds = context.timeoutSeconds - step.__drainTimeout;
+      const readySeconds = readySecondsOf(step, context);
       const limits = isSiteDown && { mayReject: true, seconds: readySeconds };
       return probeNodes({ nodes, health }, { ids, image, ...limits }, context);
     },

@@ -7,7 +7,7 @@ import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/contro
 import { isDown, isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
-import type { StepProperties } from "../inputs";
+import { readySecondsOf, type StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
 import { requireTemplatePort } from "./health/templatePort";
 import { selectIfNew } from "./health/visitorCheck";
@@ -164,7 +164,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
         watch,
       );
       if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);
-      const withinMs = 1000 * (context.timeoutSeconds - drainTimeout);
+      const withinMs = 1000 * readySecondsOf(step, context);
       await requireTemplatePort(balancer, nodes, { withinMs, signal: context.signal });
       return { hasErrors: warnings.some((warning) => warning.includes(CANARY_WARNING)), healthyAt };
     },

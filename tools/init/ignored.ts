@@ -7,7 +7,12 @@ import { PROJECT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
-import { isData, listIgnoreLines, listWrittenPaths } from "../../hosting/checks/writtenPaths";
+import {
+  isData,
+  isTracked,
+  listIgnoreLines,
+  listWrittenPaths,
+} from "../../hosting/checks/writtenPaths";
 import { STATE } from "../setup/paths";
 
 /** Lines that keep the state and its secrets out of git. */
@@ -87,11 +92,8 @@ export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, str
 
 /** Whether a folder has a `.env` that git neither tracks nor has a rule for. Some projects commit it on purpose. */
 function hasUndecidedEnvFile(folder: string): boolean {
-  const succeeds = (...args: string[]) => spawnSync("git", args, { cwd: folder }).status === 0;
-  return (
-    existsSync(join(folder, ".env")) &&
-    !succeeds("ls-files", "--error-unmatch", ".env") &&
-    // With this option, the rule `!.env` counts too.
-    !succeeds("check-ignore", "--verbose", ".env")
-  );
+  const file = join(folder, ".env");
+  if (!existsSync(file) || isTracked(file)) return false;
+  // With this option, the rule `!.env` counts too.
+  return spawnSync("git", ["check-ignore", "--verbose", ".env"], { cwd: folder }).status !== 0;
 }
