@@ -48,10 +48,6 @@ export default tseslint.config(
     },
   },
   { ignores: ["test/**"], rules: { "no-restricted-syntax": ["error", ...UNCLEAR, ...SWALLOWED] } },
-  {
-    files: ["tools/live/page.js"],
-    languageOptions: { globals: { document: false, EventSource: false } },
-  },
   { files: ["**/*.cjs"], languageOptions: { globals: { __dirname: false } } },
   {
     files: ["**/*.ts"],

@@ -20,6 +20,8 @@ export interface Serving {
   isReapplied?: boolean;
   /** The results of the rollout's steps. A step in an older state can lack one. */
   steps?: (string | null)[];
+  /** Whether the check of the site has warned about a node. */
+  hasWarned?: boolean;
 }
 
 export const CANARY_CAVEAT =
@@ -46,7 +48,8 @@ export function formatOutcome(
 
 function formatChanges(last: Serving | undefined, next: Serving, others: string[]): string {
   const names = Object.keys(next.nodes).sort(compareNames);
-  const health = names.length > 1 ? "All nodes are healthy." : "The node is healthy.";
+  const healthy = names.length > 1 ? "All nodes are healthy." : "The node is healthy.";
+  const health = next.hasWarned ? "But not every node is healthy." : healthy;
   if (!last) return `Done${others.length > 0 ? `: ${others.join("; ")}` : ""}. ${health}`;
 
   const replaced = listReplaced(last.nodes, next.nodes).sort(compareNames);

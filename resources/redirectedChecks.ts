@@ -3,11 +3,7 @@ import type { ProxySettings } from "../lib/haproxy/proxySettings";
 import { parseUrn } from "../lib/provider/protocol";
 import type { Context } from "../lib/provider/resourceType";
 import { readUnattended } from "../lib/pulumi/unattended";
-
-const VARIABLE = "SCALING_LAB_NO_REDIRECT_WARNING";
-
-/** The environment variables of an update whose command prints the warning itself. */
-export const WITHOUT_REDIRECT_WARNING = { [VARIABLE]: "true" };
+import { printsOwnWarnings } from "./ownWarnings";
 
 /** Warns about the health checks that end at a redirect, unless a timer or the autoscaler runs the update. */
 export async function reportRedirectedChecks(
@@ -15,7 +11,7 @@ export async function reportRedirectedChecks(
   settings: ProxySettings,
   { log, urn }: Context,
 ): Promise<void> {
-  if (process.env[VARIABLE] || readUnattended()) return;
+  if (printsOwnWarnings() || readUnattended()) return;
   const { stack } = parseUrn(urn);
   const warnings = await listRedirectedChecks(balancer, settings, stack).catch(explainUnexamined);
   for (const warning of warnings) log("warning", warning);

@@ -123,6 +123,18 @@ export interface GuardInputs {
 /** `id` is the id of the node's next container, once it exists. */
 export type GuardRequest = pulumi.Unwrap<GuardInputs> & { id?: string };
 
+/** The provider functions of resources/progress.ts. */
+export const PROGRESS = {
+  begin: "lab:index:beginUpdate",
+  complete: "lab:index:completeUpdate",
+};
+
+export interface ProgressRequest {
+  /** Name of the balancer's container, or on a Swarm of its service. */
+  balancer: string;
+  isOnSwarm?: boolean;
+}
+
 /** Ends the result of a step whose canary check has passed with a warning of errors, so that the verdict can say so. */
 export const WITH_ERRORS = " with errors";
 

@@ -20,7 +20,8 @@ import { command, STACK, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import type { CommandContext } from "./cli/context";
 import { EVERY_KIND } from "./cli/scope";
-import type { SiteInventory, LabContainer } from "./site/inventory";
+import type { LabContainer } from "../lib/status/containers";
+import type { SiteInventory } from "./site/inventory";
 import { findLab, findLabIfRunning } from "./site/lab";
 import type { Stack } from "./stack/stack";
 

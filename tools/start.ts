@@ -5,9 +5,10 @@ import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { findWorkspaceFile } from "../lib/pulumi/internals/files";
 import { CANARY_CAVEAT } from "../resources/outcome";
-import { WITHOUT_REDIRECT_WARNING } from "../resources/redirectedChecks";
+import { WITHOUT_SITE_WARNINGS } from "../resources/ownWarnings";
 import { listAccessHints, detectThisComputer } from "./site/access";
-import { receivesRequests } from "./site/nodeState";
+import { receivesRequests } from "../lib/status/nodeState";
+import { formatCount } from "./site/story";
 import { formatProblem, type LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
 import { warnAboutRedirectedChecks } from "./site/redirectedChecks";
@@ -46,11 +47,11 @@ export function formatStartSummary(
   isExample = false,
 ): string {
   const versions = [...new Set(nodes.map(({ version }) => version))].join(", ");
-  const serving = nodes.filter(receivesRequests).length;
   const declared = nodes.filter(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;
   const scale = formatSet("nodeCount", declared + 1);
+  const behind = `${balancers.length} balancer${balancers.length === 1 ? "" : "s"}`;
   const headline =
     unconfirmed.length === 0
       ? `The site is up: ${styleText("green", url)}`
@@ -60,7 +61,7 @@ export function formatStartSummary(
     ...unconfirmed.map((reason) => `  ${reason}`),
     ...access,
     ...(closedSince ? [formatClosedNotice(closedSince)] : []),
-    `${serving} of ${nodes.length} nodes serve version ${versions} behind ${balancers.length} balancer${balancers.length === 1 ? "" : "s"}.`,
+    `${formatCount(nodes, `version ${versions} behind ${behind}`)}.`,
     ...problems.map(formatProblem),
     "",
     "Watch the nodes and the traffic in a browser:",
@@ -94,8 +95,8 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
     hasCanaryErrors ||= message.endsWith(CANARY_CAVEAT);
     console.log(message);
   });
-  // The warning follows the summary instead, where it also appears after an update without changes.
-  const variables = WITHOUT_REDIRECT_WARNING;
+  // The warnings follow the summary instead, where they also appear after an update without changes.
+  const variables = WITHOUT_SITE_WARNINGS;
   if (isVerbose) await stack.up({ inTerminal: true, variables });
   else await stack.up({ onEvent, variables }).catch(explainFailure(stack));
   const { httpsUrl, url: balancerUrl } = await stack.readAddresses();

@@ -1,20 +1,28 @@
 import { styleText } from "node:util";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
+import type { LabNode } from "../lib/status/nodes";
+import { receivesRequests } from "../lib/status/nodeState";
+import { isRunning } from "../lib/status/update";
 import { compareNames } from "../lib/text/compareNames";
+import { formatList } from "../lib/text/formatList";
 import { command, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
-import { receivesRequests } from "./site/nodeState";
-import { formatProblem, reportInterruption, type LabModel, type LabNode } from "./site/siteModel";
+import { formatProblem, reportInterruption, type LabModel } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
 import { warnAboutRedirectedChecks } from "./site/redirectedChecks";
-import { wasInterrupted } from "./stack/lock";
+import { formatHeadline, isReady } from "./site/story";
+import { tellUpdate } from "./site/updateStory";
+import { isUpdating, wasInterrupted } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { formatTable } from "./cli/table";
 
 const COULD_NOT_READ = 3;
 const ROLLBACK_NOTE = "The site stays on an earlier version. To deploy the application again:\n  ";
+
+/** An update that waits for its confirmation has sent no report, but holds the lock. */
+const isUpdateRunning = ({ stack, update }: LabModel) => isRunning(update) || isUpdating(stack);
 
 function colourOf({ command, state }: LabNode) {
   if (command) return "red";
@@ -22,17 +30,46 @@ function colourOf({ command, state }: LabNode) {
 }
 
 /** One line for each reason why nodes do not serve, for the reasons that are not reported as problems. */
-function formatWaiting({ balancers, nodes, stack }: LabModel): string[] {
+function formatWaiting({ balancers, nodes }: LabModel): string[] {
   const names = new Map<string, string[]>();
   for (const { command, details, name, reason, state } of [...balancers, ...nodes]) {
     // The hint below would not help: no update starts a manually added node.
     const isStoppedManualNode = state === "stopped" && details.declared === "by hand";
-    if (command || ["serving", "running"].includes(state) || isStoppedManualNode) continue;
+    if (command || ["serving", "canary", "running"].includes(state) || isStoppedManualNode)
+      continue;
     const text = reason ? `${state}, because ${reason}` : state;
     names.set(text, [...(names.get(text) ?? []), name]);
   }
-  const help = `If an update is running, wait. Otherwise run:\n  npx pulumi up --stack ${stack}`;
-  return [...names].map(([text, nodes]) => `${nodes.join(", ")}: ${text}. ${help}`);
+  return [...names].map(([text, nodes]) => `${formatList(nodes)}: ${text}.`);
+}
+
+/** What to do about the nodes of {@link formatWaiting}. Without a report, only the user knows whether an update runs. */
+function formatWaitingHint({ stack, update }: LabModel): string {
+  const condition = update
+    ? "If that does not change,"
+    : "If an update is running, wait. Otherwise";
+  return `${condition} run:\n  npx pulumi up --stack ${stack}`;
+}
+
+/** The update that runs, or a last one that has not succeeded. */
+function formatUpdate(model: LabModel): string[] {
+  const story = tellUpdate(model);
+  if (!story || story.state === "done") return [];
+  const { at, command, notes, rates, reason, state, title } = story;
+  const isCanary = state === "running" && model.update?.step === "starting";
+  const details = [
+    ...(isCanary ? rates.map(({ label, rate }) => `${label}: ${rate}`) : []),
+    ...(reason?.split("\n") ?? []),
+  ];
+  const hasOwnProblem = model.problems.some((problem) => problem.command === command);
+  return [
+    "",
+    styleText(model.update?.failure ? "yellow" : "cyan", title),
+    ...(at ? [`It ended at ${new Date(at).toLocaleString()}.`] : []),
+    ...details.map((line) => `  ${line.replace(/\p{C}/gu, "?")}`),
+    ...notes,
+    ...(command && !hasOwnProblem ? [`To continue it, run:\n  ${command}`] : []),
+  ];
 }
 
 function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
@@ -42,16 +79,15 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   const parts = [...known].filter((part) => hasDetails || part === "engine");
   const [header, ...rows] = formatTable(
     ["node", "state", "version", "address", ...parts],
-    allNodes.map(({ name, state, version, address, details }) => [
+    allNodes.map(({ name, state, version, age, address, details }) => [
       name,
       state,
-      version,
+      age ? `${version} (${age})` : version,
       address,
       ...parts.map((part) => details[part] ?? "-"),
     ]),
   );
-  const serving = nodes.filter(receivesRequests).length;
-  const count = `${serving} of ${nodes.length} nodes serve.`;
+  const count = `${formatHeadline(model)}.`;
   const waiting = formatWaiting(model);
   const lines = [
     `Site of stack ${stack.name}`,
@@ -65,23 +101,29 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
       .map(({ name, state, version }) => [name, state, version]);
     lines.push("", ...formatTable(["service", "state", "version"], serviceRows));
   }
-  const isHealthy = problems.length === 0 && waiting.length === 0;
+  lines.push(...formatUpdate(model));
+  const isBusy = isUpdateRunning(model);
+  const isHealthy = problems.length === 0 && waiting.length === 0 && !model.suspended;
   lines.push("", isHealthy ? styleText("green", `No problems. ${count}`) : count, ...waiting);
+  if (waiting.length > 0 && !isBusy && model.update?.state !== "interrupted") {
+    lines.push(formatWaitingHint(model));
+  }
   if (closedSince) lines.push(formatClosedNotice(closedSince));
-  if (stack.readSetting("rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack.name));
+  if (stack.readSetting("rollback") && !isBusy)
+    lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack.name));
   return [...lines, ...problems.map(formatProblem)].join("\n");
 }
 
 export default command({
   about: "Shows the nodes, and each problem with the command that helps.",
   details:
-    "Exit codes: 0 all nodes serve, 1 there are problems or nodes are still starting, 3 the site could not be read.",
+    "Exit codes: 0 the site serves, also during an update; 1 there are problems, or it is still starting; 3 the site could not be read.",
   supports: EVERY_KIND,
   touches: [],
   options: {
     details: { about: "what each part of the site reports about each node" },
     watch: { about: "show changes until Ctrl-C" },
-    json: { about: "the same as JSON: stack, balancers, nodes, problems" },
+    json: { about: "the same as JSON: stack, balancers, nodes, problems, update" },
     stack: STACK,
   },
   failed: COULD_NOT_READ,
@@ -89,11 +131,12 @@ export default command({
     if (watch && json) throw new UsageError("--json: not with --watch");
     const stack = await chooser.choose();
     if (watch) {
-      const show = (model: LabModel) => {
+      const show = (text: string) => {
         console.clear();
-        console.log(format(stack, model, details));
+        console.log(text);
       };
-      return followLab(stack, show, catchInterruptions(["SIGINT"]));
+      const onSnapshot = (model: LabModel) => show(format(stack, model, details));
+      return followLab(stack, { onSnapshot, onUnreadable: show }, catchInterruptions(["SIGINT"]));
     }
     const model = await readModel(stack, { probesPorts: true }).catch((error: Error) => {
       // The update can have ended before it had created the balancer.
@@ -102,10 +145,8 @@ export default command({
       throw error;
     });
     console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
-    if (!json && model.nodes.some(receivesRequests)) await warnAboutRedirectedChecks(stack);
-    const isStarting = [...model.balancers, ...model.nodes].some(
-      ({ state }) => state === "starting",
-    );
-    return model.problems.length > 0 || isStarting ? 1 : 0;
+    if (!json && model.nodes.some(receivesRequests) && !isUpdateRunning(model))
+      await warnAboutRedirectedChecks(stack);
+    return isReady(model) ? 0 : 1;
   },
 });

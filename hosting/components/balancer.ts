@@ -36,7 +36,12 @@ export interface PublicBalancerArgs {
   identity: SiteIdentity;
   findings: Pick<
     Findings,
-    "generations" | "hasUnfinishedPush" | "leavesSharedProxy" | "mounts" | "toRestore"
+    | "generations"
+    | "hasUnfinishedPush"
+    | "isRollback"
+    | "leavesSharedProxy"
+    | "mounts"
+    | "toRestore"
   >;
 }
 

@@ -23,3 +23,6 @@ export const prefixOf = (nameOnEngine: string, nameInSite: string) =>
  */
 export const findNameBeforeParking = (name: string) =>
   name.endsWith(PREVIOUS) ? name.slice(0, -PREVIOUS.length) : undefined;
+
+/** The id of a container as `docker ps` shows it. */
+export const toShortContainerId = (id: string) => id.slice(0, 12);

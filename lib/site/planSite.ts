@@ -28,7 +28,7 @@ export interface FoundBackend extends Backend, BackendFindings {
 
 /** What the engine and Pulumi's state already have of a site. Components use it to repair or keep what they find. */
 export type Findings = Omit<EngineFindings, "backends" | "problems"> &
-  Pick<StackState, "buildArgs" | "mounts">;
+  Pick<StackState, "buildArgs" | "mounts"> & { isRollback?: boolean };
 
 /** A site as plain data, before its first resource is declared. */
 export interface PlannedSite {
@@ -84,6 +84,6 @@ export async function planSite(
     return "linux/amd64";
   });
   const { buildArgs, mounts } = recorded;
-  const findings = { ...found, buildArgs, mounts };
+  const findings = { ...found, buildArgs, mounts, isRollback: config.rollback !== undefined };
   return { config, topology, backends, findings, recorded, host, platform };
 }

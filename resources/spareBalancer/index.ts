@@ -7,6 +7,7 @@ import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import type { PublishedPort } from "../../lib/engine/containerPlan";
 import { hasImage } from "../../lib/engine/image";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
+import { BALANCER_NAME } from "../../lib/plan/topology";
 import {
   containerCheckAndDiff,
   withDefaults,
@@ -18,6 +19,7 @@ import { ALL_IPV4 } from "../../lib/settings/publishAddress";
 import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
 import { explainVisitorCheck, findChangedCheck } from "../../rollout/resources/health/visitorCheck";
+import { progressOf } from "../../rollout/resources/progress";
 import { findDoubt } from "./doubts";
 import { inheritArgs } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
@@ -57,12 +59,17 @@ export const spareBalancer: ResourceType<SpareBalancerInputs, { done: string }> 
   bookkeeping: { inputs: [], action: "check a changed balancer on a spare balancer" },
 
   async apply(news, context, last) {
-    const balancer = connectDocker().getContainer(news.__container.name!);
-    const running = await balancer.inspect().catch(ignoreNotFound);
+    const name = news.__container.name!;
+    const progress = progressOf(name);
+    const running = await connectDocker().getContainer(name).inspect().catch(ignoreNotFound);
+    if (running) void progress?.enter("balancer");
     // A balancer that does not serve has nothing to lose, and the change may be its repair.
     if (running?.State.Status === "running" && (await isHaproxyRunning(running.Id, context))) {
       const { timeoutSeconds } = news.__config;
       await checkChange(news, running, { ...context, timeoutSeconds }, last);
+    }
+    if (running && (!last || needsReplacement(last.__container, news.__container))) {
+      await progress?.enter("balancer", { [BALANCER_NAME]: "replacing" });
     }
     return { done: randomUUID() };
   },

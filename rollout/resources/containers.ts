@@ -8,9 +8,11 @@ import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../../lib/engine/labels";
 import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
 import { readLastRun } from "../../lib/engine/logs";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
+import { NETWORK_NAME } from "../../lib/plan/topology";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { isInSite } from "../../lib/state/userResources";
+import { listSiteContainers } from "../../lib/status/containers";
 import { containerNameOf, type SurgeInputs, type StepProperties } from "../inputs";
 import { saveRejectedLog } from "./rejectedLog";
 import type { Containers, ContainerIds } from "./stage";
@@ -27,6 +29,16 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
   const containers = await connectDocker().listContainers({ all: true, filters: { label } });
   const names = containers.map(({ Labels }) => Labels[SPARE_LABEL]);
   return names.filter((name) => suffixOf(name) === suffix).sort();
+}
+
+/** Ids of the containers that a service has in the site's network, whatever their state. */
+export async function listNodeIds(step: StepProperties): Promise<string[]> {
+  const { __labId: id, __suffix: suffix = "" } = step;
+  const site = { id, network: containerNameOf(step, NETWORK_NAME) };
+  const containers = listSiteContainers(site, await connectDocker().listContainers({ all: true }));
+  return containers
+    .filter(({ name, role }) => role === "backend" && suffixOf(name) === suffix)
+    .map((container) => container.id);
 }
 
 /** @throws Error if the engine has lost the image of the new version, before any node is stopped */

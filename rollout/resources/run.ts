@@ -46,6 +46,7 @@ async function runPhases(
   const details: string[] = [];
   let phase = first;
   while (phase !== "done" && phase !== "failed") {
+    await connect(signal).reportPhase(phase, rollout);
     if (isForPulumi(phase)) return resumeAfter(phase, rollout, connect);
     const phaseSignal = isRecovery(phase) ? UNCANCELLABLE : signal;
     let outcome: PhaseOutcome = "success";
@@ -60,6 +61,7 @@ async function runPhases(
         details.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
       } else {
         failure = { phase, error: error as Error, isInterruption: phaseSignal.aborted };
+        announceFailure(rollout, connect, failure);
         details.push(...(await saveLogsIfRejected(rollout, connect, failure)));
       }
     }
@@ -94,18 +96,29 @@ function formatHeadline(phase: Phase, { leaving, originals = [], successors }: S
   }
 }
 
+function isRejection({ stage }: StageState, failure: Failure): boolean {
+  if (failure.isInterruption) return false;
+  return isExclusiveMigration(stage)
+    ? failure.phase === "probe"
+    : isFirstStage(stage) && isFaultOfNodes(failure);
+}
+
+/** The recovery can take long, so the dashboard learns its cause first. */
+function announceFailure(rollout: StageState, connect: Connect, failure: Failure): void {
+  const otherKind = failure.isInterruption ? "interrupted" : "failed";
+  const kind = isRejection(rollout, failure) ? "rejected" : otherKind;
+  connect(UNCANCELLABLE).reportFailure(kind, failure.error.message);
+}
+
 /** Runs before the recovery removes the containers of the new version. @returns a line for the error message */
 async function saveLogsIfRejected(
-  { successors, stage }: StageState,
+  rollout: StageState,
   connect: Connect,
   failure: Failure,
 ): Promise<string[]> {
-  const isRejected = isExclusiveMigration(stage)
-    ? failure.phase === "probe"
-    : isFirstStage(stage) && isFaultOfNodes(failure);
-  if (!isRejected || failure.isInterruption) return [];
+  if (!isRejection(rollout, failure)) return [];
   try {
-    const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(successors));
+    const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(rollout.successors));
     return file ? [`The full log of the new version: ${file}`] : [];
   } catch (error) {
     // A full disk or a log driver that cannot be read must not prevent the recovery.
@@ -118,6 +131,7 @@ const resumeAfter =
   (outcome, error = new Error("the update has ended early"), signal = UNCANCELLABLE) => {
     const isInterruption = outcome === "interruption";
     const failure = outcome === "success" ? undefined : { phase, error, isInterruption };
+    if (failure) announceFailure(rollout, connect, failure);
     const next = nextPhase(rollout.stage, phase, outcome);
     return runPhases(rollout, connect, signal, next, failure);
   };

@@ -1,18 +1,24 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
+import { toShortContainerId } from "../../lib/engine/containerName";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context } from "../../lib/provider/resourceType";
 import type { HealthCheck } from "../../lib/settings/version";
 import { containerNameOf, type StepProperties } from "../inputs";
 import { BalancerCannotStart, startBalancer } from "./balancer";
-import { connectContainers, listSpares, type Surge } from "./containers";
+import { connectContainers, listNodeIds, listSpares, type Surge } from "./containers";
 import { connectExaminer } from "./examiner";
 import { startStopped } from "./health/restart";
-import type { Stage } from "./machine";
+import { isFirstStage, type Phase, type Stage } from "./machine";
 import { connectOriginals } from "./originals";
+import { progressOf } from "./progress";
 import type { Connect } from "./run";
 import { namesOf, type StageState } from "./stage";
+import { toStep } from "./toStep";
 import { connectTraffic, NO_TRAFFIC } from "./traffic";
 import type { WaitingStages } from "./waitingStages";
+
+/** Beyond the time limits of a phase, containers have to be created and stopped. */
+const PHASE_MARGIN_S = 60;
 
 /** One call from Pulumi for a resource of a rollout. */
 export class Session {
@@ -58,8 +64,30 @@ export class Session {
       originals: connectOriginals(step, context),
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
       showHeadline: context.showHeadline,
+      reportPhase: (phase, state) => this.reportPhase(phase, state),
+      reportFailure: (kind, message) => progressOf(step.balancer)?.fail(kind, message),
     };
   };
+
+  private async reportPhase(phase: Phase, state: StageState): Promise<void> {
+    const { balancer, __compareSeconds: compareSeconds = 0 } = this.step;
+    const { step, work } = toStep(phase, state);
+    const seconds = this.context.timeoutSeconds + compareSeconds + PHASE_MARGIN_S;
+    const reported = progressOf(balancer)?.enter(step, work, seconds);
+    // Only a drain makes a node that serves look faulty. Any other wait would prolong the gap of a stop-first update.
+    if (phase === "drain") await reported;
+  }
+
+  /** Reports which containers have the old version, before the first stage of this update changes one. */
+  private async reportRollout({ stage }: StageState): Promise<void> {
+    const { balancer, __containers: replaced, __suffix: service = "" } = this.step;
+    const progress = progressOf(balancer);
+    if (!progress || progress.hasRollout(service)) return;
+    const ids = await listNodeIds(this.step);
+    const outdated = ids.filter((id) => !Object.values(replaced).includes(id));
+    const order = isFirstStage(stage) ? stage : undefined;
+    progress.beginRollout({ service, order }, outdated.map(toShortContainerId));
+  }
 
   /**
    * Runs the stage of a group, after which the leaving nodes have no requests. With a surge it is a first stage,
@@ -73,7 +101,7 @@ export class Session {
     state.leaving = leaving;
     state.previousHealth = previous.__health;
     // Without a balancer or running nodes, there are no visitors who could notice a broken version.
-    if (!hasBalancer || !surge || surge.nodes.length === 0) return this.run(state);
+    if (!hasBalancer || !surge || surge.nodes.length === 0) return this.runGroup(state);
 
     const listSuccessors = (port: number) =>
       surge.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
@@ -95,7 +123,7 @@ export class Session {
       );
       state.before = { ...state.before, declared: [...declared, ...undeclared] };
     }
-    await this.run(state);
+    await this.runGroup(state);
   }
 
   /** Runs the last stage: the replaced nodes take over from the spare nodes. */
@@ -103,6 +131,7 @@ export class Session {
     const state = await this.prepare("last stage");
     state.leaving = state.sparesBefore;
     await this.run(state);
+    progressOf(this.step.balancer)?.leave();
   }
 
   /**
@@ -148,6 +177,11 @@ export class Session {
     if (!check) return undefined;
     const container = await connectContainers(this.step, this.context).inspect(check.node);
     return container?.id === check.id ? check.health : undefined;
+  }
+
+  private async runGroup(state: StageState): Promise<void> {
+    await this.reportRollout(state);
+    await this.run(state);
   }
 
   private run(state: StageState): Promise<void> {

@@ -1,6 +1,7 @@
 /** The data that the phases of a stage work on, and the interfaces through which they act. */
 import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
+import type { UpdateFailure } from "../../lib/haproxy/protocol/update";
 import type { CurrentPort } from "../../lib/plan/app";
 import type { HealthCheck } from "../../lib/settings/version";
 import type { PendingEdit } from "../inputs";
@@ -196,6 +197,9 @@ export interface RolloutTools {
   /** Shows a line to the user. Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
   logInfo: (line: string, ephemeral?: boolean) => void;
   showHeadline: (text: string) => void;
+  /** Tells `status` and the dashboard; see progress.ts. */
+  reportPhase: (phase: Phase, state: StageState) => Promise<void>;
+  reportFailure: (kind: UpdateFailure["kind"], message: string) => void;
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */

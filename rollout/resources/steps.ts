@@ -17,6 +17,7 @@ import {
 } from "../inputs";
 import { checkImage, listSpares } from "./containers";
 import { listServing } from "./phases";
+import { progressOf } from "./progress";
 import { Session } from "./session";
 import { namesOf, type RolloutTools } from "./stage";
 import type { NodeStarter } from "./starter";
@@ -59,6 +60,7 @@ export const defineRollingStep = (
     const session = await Session.open(stages, news, context, surge);
     const tools = session.connect(context.signal);
     const surplus = await restoreParked(Object.keys(news.surplus ?? {}), tools);
+    if (surplus.length > 0) await progressOf(news.balancer)?.removeSurplus(surplus);
     const wholeGroup = [...news.__existing, ...surplus];
     if (isNew) {
       await session.drainGroup(wholeGroup, last);

@@ -1,6 +1,7 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { hashForHaproxy } from "../../components/haproxyConfig";
+import { reportProgress } from "../../components/progress";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
@@ -79,6 +80,7 @@ export class SwarmLoadBalancer extends LabComponent {
     if (Object.keys(findings.toRestore).length > 0) inputs.waiting = findings.toRestore;
     const options = { ...child, timeoutSeconds: readyTimeout };
     const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
+    reportProgress({ balancer: balancer.containerName, isOnSwarm: true }, config);
     this.service = service;
     this.text = config.text;
     this.registerOutputs({});

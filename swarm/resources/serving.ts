@@ -10,6 +10,7 @@ import { formatOutcome } from "../../resources/outcome";
 import { reportRedirectedChecks } from "../../resources/redirectedChecks";
 import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
 import type { WatchTargets } from "../../rollout/resources/health/watch";
+import { progressOf } from "../../rollout/resources/progress";
 import { findLocalTaskContainer, readServices } from "../tasks";
 import { explainFailure, NodeWatcher } from "./failure";
 import { rollBackService } from "./service";
@@ -56,14 +57,19 @@ export const swarmServing: ResourceType<ServingInputs> = {
 
   async apply(news, context, last) {
     const { __proxy, balancerRun, runs, text } = news;
+    const progress = progressOf(news.balancer);
     if (text === undefined) {
       const replaced = listReplaced(last?.runs ?? {}, runs);
+      if (replaced.length > 0) void progress?.enter("replacing");
       await awaitNodes(replaced, news, context).catch(async (error: Error) => {
+        progress?.fail(context.signal.aborted ? "interrupted" : "rejected", error.message);
+        void progress?.enter("restoring");
         error.message = [error.message, ...(await undoRelease(news, context))].join("\n");
         throw error;
       });
       return;
     }
+    void progress?.enter("finishing");
     await awaitNodes(Object.keys(runs), news, context, last && last.balancerRun !== balancerRun);
     const container = await findLocalTaskContainer(news.balancer).catch(ignoreEngineError);
     if (container && __proxy) await reportRedirectedChecks(container, __proxy.settings, context);

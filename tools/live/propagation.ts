@@ -1,4 +1,5 @@
 /** How the last change of a node propagated through the parts of the site. */
+import type { PropagationStop } from "./pageData";
 
 /** The parts that report changes, in the order in which they notice a new node. */
 const PARTS = ["container", "gossip", "/nodes", "cfg", "HAProxy"] as const;
@@ -6,14 +7,6 @@ export type ReportingPart = (typeof PARTS)[number];
 
 /** Reports that are further apart than this belong to different changes. */
 const SAME_CHANGE_MS = 10_000;
-
-export interface PropagationStop {
-  part: ReportingPart;
-  /** The part's current view of the node, such as `alive`. */
-  says: string;
-  /** Time since the first part noticed the change, ms. */
-  after: number;
-}
 
 /**
  * @param details each part's current view of the node

@@ -1,18 +1,11 @@
 /** Computes traffic from two samples of HAProxy's counters. */
 import type { Counters, Sample } from "../../lib/haproxy/protocol/watch";
-
-/** The traffic between two samples. */
-export interface TrafficStats {
-  requests: number;
-  errors: number;
-  /** 95th percentile of the response time, ms; absent if there were no responses. */
-  p95?: number;
-}
+import type { Traffic } from "./pageData";
 
 /** The increase of a counter, which a new HAProxy process resets to 0. */
 const increase = (before = 0, now: number) => (now < before ? now : now - before);
 
-export const diffTrafficCounters = (before?: Counters, after?: Counters): TrafficStats => ({
+export const diffTrafficCounters = (before?: Counters, after?: Counters): Traffic => ({
   requests: increase(before?.requests, after?.requests ?? 0),
   errors: increase(before?.errors, after?.errors ?? 0),
 });
@@ -28,7 +21,7 @@ function findP95(buckets: { ms: number; count: number }[]): number | undefined {
 }
 
 /** The traffic of the whole site. */
-export function compareSamples(before: Sample, after: Sample): TrafficStats {
+export function compareSamples(before: Sample, after: Sample): Traffic {
   const buckets = Object.entries(after.times)
     .map(([ms, count]) => ({ ms: Number(ms), count: increase(before.times[ms], count) }))
     .filter(({ count }) => count > 0)

@@ -4,7 +4,8 @@ import { hasProcesses } from "../../lib/engine/containerState";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
 import { listEarlierVersions, listVersions, releasedImagesOf } from "../../lib/state/versions";
-import { toShortId, type LabContainer, type SiteInventory } from "../site/inventory";
+import { toShortId, type LabContainer } from "../../lib/status/containers";
+import type { SiteInventory } from "../site/inventory";
 
 /** A change of a service's image. */
 export interface Change {

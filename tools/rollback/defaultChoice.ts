@@ -5,7 +5,7 @@ import type { HostingState } from "../../hosting/state";
 import { imagesOf, listChanged } from "../../lib/settings/version";
 import { releasedImagesOf, type OutsideImage } from "../../lib/state/versions";
 import { formatShortList } from "../../lib/text/formatList";
-import { toShortId } from "../site/inventory";
+import { toShortId } from "../../lib/status/containers";
 import type { Choice } from "./choices";
 
 export type DefaultChoice =

@@ -4,7 +4,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
 import { formatList } from "../../lib/text/formatList";
-import { toShortId } from "../site/inventory";
+import { toShortId } from "../../lib/status/containers";
 import type { Choice } from "./choices";
 
 /** A rollback can do without the image of a worker, which then keeps its version. */

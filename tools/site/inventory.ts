@@ -1,6 +1,5 @@
 /** The running site of a stack: everything on the engine that carries the site's label. */
 import type Docker from "dockerode";
-import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
 import type { Crash } from "../../hosting/compose/crashes";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
@@ -9,44 +8,20 @@ import { findCheckTime, findHalfRelease } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { hasProcesses } from "../../lib/engine/containerState";
-import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
 import { listDownEngines, readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
-import type { Origin } from "../../lib/plan/containerSettings";
-import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
+import { LAB_LABEL } from "../../lib/engine/labels";
 import { COLLECTOR_NAME, NETWORK_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
+import {
+  listSiteContainers,
+  summarizeContainer,
+  toShortId,
+  type LabContainer,
+} from "../../lib/status/containers";
 import type { HostingState } from "../../hosting/state";
 import { isUpdating, wasInterrupted } from "../stack/lock";
 import { listRefused, type RefusedImage } from "./imageMarks";
-
-/** One container of the site, running or not. */
-export interface LabContainer {
-  id: string;
-  /** Name within the site, such as `s1`. */
-  name: string;
-  containerName: string;
-  role: Role;
-  origin: Origin;
-  /** Whether the container is a spare node, which runs only during an update. */
-  isSpare?: boolean;
-  /** State that Docker reports: running, exited, paused, … */
-  state: string;
-  /** Docker's status text, such as `Up 3 seconds`; absent on a Swarm. */
-  status?: string;
-  /** How often Docker has restarted the container. Only `status` and `live` read it, for a node that is starting. */
-  restartCount?: number;
-  /** Short id of its image. */
-  image?: string;
-  /** Address in the site's network. A stopped container keeps it. */
-  address: string;
-  /** On a Swarm: id of the task that the container belongs to. */
-  task?: string;
-  /** On a Swarm: host name of the engine that runs the container. */
-  engine?: string;
-  /** Whether the container runs on another engine than the connected one, so no command can be run in it. */
-  isElsewhere?: boolean;
-}
 
 /** A container that Docker Compose runs next to the nodes. `name` is the name of its service. */
 export type ServiceContainer = ReturnType<typeof summarizeContainer> & {
@@ -86,6 +61,8 @@ export interface SiteInventory {
   halfRelease?: string;
   /** The jobs that still run although their update has ended. */
   leftJobs?: RunningJob[];
+  /** Whether a process that runs has locked the stack. Only the locks of a local state are visible. */
+  isLocked?: boolean;
   /** Whether a process that is dead has locked the stack. */
   wasInterrupted?: boolean;
   /** Clock time at which an update last accepted the services, ms. */
@@ -139,6 +116,7 @@ export async function inspectLab(
   const halfRelease = findHalfRelease(state, containers);
   const model = recorded && { name: recorded.project, services: recorded.services };
   const jobs = model ? selectRunningJobs(containers, model) : [];
+  const isLocked = isUpdating(stack);
   const lab = {
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
@@ -147,8 +125,9 @@ export async function inspectLab(
       (container) => hasNodes(container) && hasProcesses(container.state),
     ),
     stopped,
-    halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
-    leftJobs: jobs.length > 0 && !isUpdating(stack) ? jobs : undefined,
+    halfRelease: isLocked ? undefined : halfRelease,
+    leftJobs: jobs.length > 0 && !isLocked ? jobs : undefined,
+    isLocked,
     wasInterrupted: wasInterrupted(stack),
     checkedAt: findCheckTime(state),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
@@ -205,25 +184,7 @@ export function toSiteInventory(
   containers: Docker.ContainerInfo[],
 ): SiteInventory {
   const namePrefix = prefixOf(network.Name, NETWORK_NAME);
-  const attached = containers.flatMap((container) => {
-    const attachment = container.NetworkSettings.Networks[network.Name];
-    return attachment ? [{ container, address: addressOn(attachment) }] : [];
-  });
-  const belonging = attached.filter(({ container: { Labels } }) =>
-    LAB_LABEL in Labels ? Labels[LAB_LABEL] === id : isManuallyAdded(Labels),
-  );
-  const siteContainers = belonging.map(({ container, address }): LabContainer => {
-    const { Labels } = container;
-    const common = summarizeContainer(container);
-    return {
-      ...common,
-      name: toNodeName(Labels, common.containerName, namePrefix),
-      address,
-      role: (Labels[ROLE_LABEL] ?? "backend") as Role,
-      origin: isManuallyAdded(Labels) ? "hand" : "pulumi",
-      ...(SPARE_LABEL in Labels && { isSpare: true }),
-    };
-  });
+  const siteContainers = listSiteContainers({ id, network: network.Name }, containers);
   return {
     id,
     stack,
@@ -242,21 +203,6 @@ const listServices = (containers: Docker.ContainerInfo[], { project }: RecordedS
     const name = serviceOf(container, project);
     return name ? [{ ...summarizeContainer(container), name }] : [];
   });
-
-const summarizeContainer = ({
-  Id,
-  ImageID,
-  Labels,
-  Names,
-  State,
-  Status,
-}: Docker.ContainerInfo) => ({
-  id: Id,
-  containerName: nameOf({ Id, Names }),
-  state: State,
-  status: Status,
-  image: toShortId(Labels[IMAGE_LABEL] ?? ImageID),
-});
 
 function roleOfService(shortName: string, isGlobal: boolean): Role {
   if (isGlobal) return "balancer";
@@ -292,6 +238,3 @@ function toTaskContainers(
       }))
   );
 }
-
-/** @param image an id, or a name that ends with one */
-export const toShortId = (image = "") => /sha256:(\w{12})/.exec(image)?.[1];

@@ -2,12 +2,16 @@
 import { formatStoppedHint } from "../../lib/engine/containerState";
 import { ProgramFailed, ignoreEngineError, ignoreErrors } from "../../lib/engine/errors";
 import { Interruption } from "../../lib/engine/spawnAsync";
-import { inspectLab, type SiteInventory, type LabContainer } from "./inventory";
+import type { LabContainer } from "../../lib/status/containers";
+import { inspectLab, type SiteInventory } from "./inventory";
 import { refuseUnrecordedSite } from "../stack/lostState";
+import { isUpdating } from "../stack/lock";
 import type { Stack } from "../stack/stack";
 
 /** The stack has no site on this engine. */
 export class SiteNotRunning extends Error {}
+
+const WAIT = "an update is running, so try again when it has ended";
 
 /** Commands that keep running read the state again after this time, because another update can change the services. */
 const MAX_STATE_AGE_MS = 60_000;
@@ -26,6 +30,7 @@ export async function findLab(stack: Stack): Promise<SiteInventory> {
   const state = await stack.readState();
   const lab = await inspectLab(name, state);
   if (lab) return lab;
+  if (isUpdating(name)) throw new SiteNotRunning(`the site of stack ${name} does not run; ${WAIT}`);
   if (!state.labId) await refuseUnrecordedSite(name);
   const elsewhere = state.network
     ? " on this engine; if it is on another machine, set DOCKER_HOST; otherwise"
@@ -40,7 +45,7 @@ export async function findLab(stack: Stack): Promise<SiteInventory> {
  *
  * @throws Error with the command that starts it, if it does not run
  */
-export function requireBalancer({ stack, containers }: SiteInventory): LabContainer {
+export function requireBalancer({ containers, isLocked, stack }: SiteInventory): LabContainer {
   const balancers = containers.filter(({ role }) => role === "balancer");
   const local = balancers.filter(({ isElsewhere }) => !isElsewhere);
   // A Swarm reports a task as starting until HAProxy listens, which needs a healthy node.
@@ -48,6 +53,7 @@ export function requireBalancer({ stack, containers }: SiteInventory): LabContai
     ({ id, state }) => id !== "" && ["running", "starting"].includes(state),
   );
   if (running) return running;
+  if (isLocked) throw new Error(`the balancer of stack ${stack} does not run; ${WAIT}`);
   if (balancers.length === 0) {
     const hint = `npx pulumi up --refresh --stack ${stack}`;
     throw new Error(`the balancer of stack ${stack} is gone; recreate it with: ${hint}`);

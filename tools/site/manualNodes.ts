@@ -8,7 +8,8 @@ import { BALANCER_NAME, COLLECTOR_NAME, STOP_SECONDS } from "../../lib/plan/topo
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { NODE_NAME } from "../../lib/haproxy/render";
 import type { Inputs } from "../../lib/provider/containers/properties";
-import type { SiteInventory, LabContainer, DeclaredNodeSpec } from "./inventory";
+import type { LabContainer } from "../../lib/status/containers";
+import type { SiteInventory, DeclaredNodeSpec } from "./inventory";
 import { UsageError } from "../cli/usageError";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatSet } from "../../lib/settings/hints";

@@ -1,11 +1,10 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { ignoreEngineError } from "../../lib/engine/errors";
 import { listPortsToBind } from "../../lib/haproxy/visitorPorts";
+import { commandToRepair } from "../../lib/status/nodeState";
+import type { Problem } from "../../lib/status/problems";
 import { isReachable, readListeners } from "../../rollout/resources/health/listeners";
-import { isUpdating } from "../stack/lock";
 import type { Stack } from "../stack/stack";
-import { commandToRepair } from "./nodeState";
-import type { Problem } from "./siteModel";
 
 const READ_WITHIN_MS = 10_000;
 
@@ -16,8 +15,6 @@ const READ_WITHIN_MS = 10_000;
  * @param balancer id of its container
  */
 export async function listUnboundPorts(stack: Stack, balancer: string): Promise<Problem[]> {
-  // During an update, the state can still have the previous ports.
-  if (isUpdating(stack.name)) return [];
   const container = connectDocker().getContainer(balancer);
   const listeners = await readListeners(container, AbortSignal.timeout(READ_WITHIN_MS)).catch(
     ignoreEngineError,

@@ -4,15 +4,15 @@ import { diffLines } from "diff";
 import type {
   LabEventDetails,
   LabEvent,
+  Sample,
   Views,
   WatchReply,
 } from "../../../lib/haproxy/protocol/watch";
-import { readTraffic } from "./haproxyProcess";
 
 /** Time between two samples. */
 const SAMPLE_EVERY_MS = 200;
 /** How many events are kept for watchers that connect later. */
-const MAX_EVENTS = 100;
+const MAX_EVENTS = 200;
 const MAX_DIFF_LINES = 60;
 
 /** Sends one line to a watcher. */
@@ -24,7 +24,10 @@ export class Broadcast {
   private lastNote = "";
   private readonly watchers = new Set<Send>();
 
-  constructor(private readonly readViews: () => Promise<Views>) {}
+  constructor(
+    private readonly readViews: () => Promise<Views>,
+    private readonly readSample: () => Promise<Sample>,
+  ) {}
 
   /** Sends an event to the current watchers, and keeps it for later ones. */
   publish(details: LabEventDetails): void {
@@ -49,10 +52,11 @@ export class Broadcast {
     void disconnected.then(() => this.watchers.delete(send));
     let lastViews = "";
     while (this.watchers.has(send)) {
-      const [views, sample] = await Promise.all([
-        this.readViews().catch(({ message }: Error) => this.reportProblem(message)),
-        readTraffic(),
-      ]);
+      const sample = await this.readSample();
+      // Nothing is awaited after the views, or they could overwrite a newer event about the update.
+      const views = await this.readViews().catch(({ message }: Error) =>
+        this.reportProblem(message),
+      );
       const text = JSON.stringify(views);
       if (views && text !== lastViews) send({ views });
       lastViews = text;

@@ -1,5 +1,5 @@
 /** Compares two error rates, for the canary check and for the alert after a release. */
-import type { Count } from "../../../lib/haproxy/protocol/watch";
+import type { Count } from "../../../lib/haproxy/protocol/update";
 
 const ZERO: Count = { requests: 0, failed: 0 };
 

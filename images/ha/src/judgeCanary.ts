@@ -1,5 +1,5 @@
 /** Decides whether a canary check passes or fails. canary.ts collects the numbers. */
-import type { Count } from "../../../lib/haproxy/protocol/watch";
+import type { Count } from "../../../lib/haproxy/protocol/update";
 import { isWorse, rateOf, sum } from "./errorRates";
 
 /** The requests for one page, by their outcome. */

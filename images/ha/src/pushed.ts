@@ -4,7 +4,7 @@ import { readFileIfExists, writeFileAtomically } from "./files";
 import { paths } from "./paths";
 import type { PushRequest } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
-import type { Count } from "../../../lib/haproxy/protocol/watch";
+import type { Count } from "../../../lib/haproxy/protocol/update";
 
 export interface Release {
   /** Timestamp, ms. */

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { NodeFailure, type RollRequest } from "../../../lib/haproxy/protocol/control";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
-import { isUp } from "../../../lib/haproxy/serverStatus";
+import { isUp, type ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { isVisited, readPagesBefore, runCanary } from "./canary";
@@ -13,6 +13,7 @@ import { listFailing } from "./checkHealth";
 import { sendCommands, tolerate } from "./haproxyCli";
 import { backendOf, readWorker } from "./haproxyProcess";
 import { countErrors, type Tally } from "./judgeCanary";
+import type { LastUpdate } from "./lastUpdate";
 import { waitForIdleConnections } from "./oldWorkers";
 import { listOperations, type Admit, type Canary, type Drain, type Operation } from "./operations";
 import { writePushed, type Pushed } from "./pushed";
@@ -70,7 +71,20 @@ export class Rolls {
   constructor(
     private readonly reconciler: Reconciler,
     private readonly switches: Switches,
+    private readonly lastUpdate: LastUpdate,
   ) {}
+
+  /** Reads the servers, and marks those that a roll has paused. A pause can begin or end during the read. */
+  async markDrained<T extends { servers: ServerStatus[] } | undefined>(
+    read: () => Promise<T>,
+  ): Promise<T> {
+    const before = this.paused;
+    const result = await read();
+    for (const server of result?.servers ?? []) {
+      if ([...before, ...this.paused].includes(server.name)) server.isDrainedByRollout = true;
+    }
+    return result;
+  }
 
   /** Runs the operations of the request, until a canary check fails. */
   async run(
@@ -171,7 +185,8 @@ export class Rolls {
       (name) => backendOf(name) === backendOf(node) && !canaries.includes(name),
     );
     const replaced = replaces.filter((name) => current.includes(name));
-    const check = { canaries, current, replaced, before, seconds };
+    const onCounts = this.lastUpdate.recordCanary.bind(this.lastUpdate);
+    const check = { canaries, current, replaced, before, seconds, onCounts };
     this.paused = canaries;
     const result = await runCanary(check, this.successors, wait).finally(() => (this.paused = []));
     // Without a control group, the cause can be a dependency, and the next phase waits for it.
@@ -210,10 +225,9 @@ export class Rolls {
       return await this.remove(leaving, successors, roll);
     } finally {
       const remaining = namesOf(await readConfigured()).filter((name) => closing.includes(name));
-      this.paused = [];
-      await sendCommands(remaining.map((name) => setState(name, "ready"))).catch(
-        tolerate("unavailable", "gone"),
-      );
+      await sendCommands(remaining.map((name) => setState(name, "ready")))
+        .catch(tolerate("unavailable", "gone"))
+        .finally(() => (this.paused = []));
     }
   }
 

@@ -21,16 +21,18 @@ ask("same-origin").then((answer) => {
 
 const [button] = document.getElementsByTagName("button");
 button.addEventListener("click", async () => {
+  if (button.ariaDisabled) return;
   const answers = document.querySelector("[role=status]");
   answers.textContent = "";
-  button.disabled = true;
+  // A disabled button would lose the keyboard's focus.
+  button.ariaDisabled = "true";
   for (let i = 0; i < 20; i++) {
     const made = document.createElement("span");
     made.textContent = await ask("omit").then(({ tag }) => tag, () => "no answer");
     paint(made, hueOf(made.textContent));
     answers.append(made);
   }
-  button.disabled = false;
+  button.ariaDisabled = null;
 });
 `;
 

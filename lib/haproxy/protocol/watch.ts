@@ -1,11 +1,12 @@
 import type { ClusterView } from "./control";
+import type { UpdateReport } from "./update";
 import type { ServerStatus } from "../serverStatus";
 
 /** One line of the stream that a `watch` request starts. */
 export type WatchReply = { views: Views } | { event: LabEvent } | { sample: Sample };
 
 /** The nodes as each part of the balancer sees them. HAProxy's view is in each sample instead. */
-export type Views = Omit<ClusterView, "servers" | "runtime">;
+export type Views = Omit<ClusterView, "servers">;
 
 /** HAProxy's counters at one moment. */
 export interface Sample {
@@ -28,8 +29,6 @@ export interface Counters {
   /** Responses with a status of 500 or more, and requests to which a server did not respond, even if retried. */
   failed: number;
 }
-
-export type Count = Pick<Counters, "requests" | "failed">;
 
 /** How a new haproxy.cfg became the running configuration. */
 export type ApplyMethod = "Runtime API" | "reload" | "start";
@@ -59,5 +58,6 @@ export type LabEvent = { id: string; at: number } & LabEventDetails;
 
 export type LabEventDetails =
   | ApplyEvent
+  | { what: "update"; report: UpdateReport }
   /** A human-readable problem report. */
   | { what: "note"; text: string };

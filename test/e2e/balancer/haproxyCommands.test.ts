@@ -173,7 +173,9 @@ test("a canary check that cannot route requests does not pass", async () => {
   await get(httpPort);
   const check = { canaries: ["s1"], current: [], replaced: [], before: new Map(), seconds: 1 };
   const wait = { onProgress: () => undefined, signal: new AbortController().signal };
-  await expect(runCanary(check, new Successors(), wait)).rejects.toThrow(
+  await expect(
+    runCanary({ ...check, onCounts: () => undefined }, new Successors(), wait),
+  ).rejects.toThrow(
     /could not run: .*virt@successors[^]*compareSeconds 0; afterwards: .* rm compareSeconds/,
   );
 });

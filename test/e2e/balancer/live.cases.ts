@@ -1,76 +1,43 @@
-import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { get as request } from "node:http";
-import { createInterface } from "node:readline";
 import type { Browser, Page } from "playwright-core";
 import { ignoreNotFound } from "../../../lib/engine/connect";
-import { browserStep, openBrowser } from "../../../workshop/browser";
-import type { LiveSnapshot } from "../../../tools/live/recorder";
-import { completeSetupStep } from "../../../tools/setup/step";
 import type { LabCheckout } from "../../support/lab/checkout";
 import { expectAgreement, listRunningNodes, startManualTestNode } from "../../support/lab/cluster";
+import { Dashboard, PHONE, terminalOf } from "../../support/lab/dashboard";
 import { eventually, get, portOf } from "../../support/lab/observe";
 
-const PHONE = { width: 360, height: 740 };
-
-/** Declares the tests of the live page in a browser. They begin and end with a lab in which s1 and s2 serve. */
+/**
+ * Declares the tests of the dashboard in a browser. They begin and end with a lab in which s1 and s2 serve.
+ * slow/dashboard.test.ts has the updates.
+ */
 export function testLivePage(getLab: () => LabCheckout): void {
   let lab: LabCheckout;
-  let live: ChildProcess;
+  let dashboard: Dashboard;
   let url: string;
   let browser: Browser;
   let page: Page;
 
   beforeAll(async () => {
-    await completeSetupStep(browserStep);
     lab = getLab();
-    const command = ["tools/pulumi/bin/scaling-lab", "live", "--stack", lab.stack];
-    live = spawn(process.execPath, command, {
-      cwd: lab.folder,
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    const [line] = (await once(createInterface({ input: live.stdout! }), "line")) as [string];
-    url = /http:\S+/.exec(line)![0];
-    browser = await openBrowser();
-    page = await browser.newPage();
-    await page.goto(url);
+    dashboard = await Dashboard.open(terminalOf(lab));
+    ({ browser, page, url } = dashboard);
     await awaitAllServing();
   });
   afterAll(async () => {
-    await browser?.close();
-    live?.kill("SIGKILL");
+    await dashboard?.close();
     await lab.container("s9").stop().catch(ignoreNotFound);
     await expectAgreement(lab);
   });
 
-  /**
-   * Waits until the element with the selector `part` shows a text.
-   *
-   * @returns the whole text of the element
-   */
-  const awaitText = (part: string, text: string | RegExp): Promise<string> =>
-    eventually(async () => {
-      const shown = await page.locator(part).innerText();
-      expect(shown).toMatch(text);
-      return shown;
-    });
+  const awaitText: Dashboard["awaitText"] = (...args) => dashboard.awaitText(...args);
 
   /** Waits until the page says that all running nodes serve. @returns their names */
   async function awaitAllServing(): Promise<string[]> {
     const nodes = await listRunningNodes(lab);
-    await awaitText("#headline", `${nodes.length} of ${nodes.length} nodes serve`);
+    const manual = nodes.length > 2 ? ", plus 1 manually added node" : "";
+    await awaitText("#headline", new RegExp(`^2 of 2 nodes serve${manual}$`));
     return nodes.map(({ name }) => name);
-  }
-
-  /** Reads the current data of the page. */
-  async function readSnapshot(): Promise<LiveSnapshot> {
-    const { body } = await fetch(`${url}events`);
-    let text = "";
-    for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
-      text += chunk;
-      if (text.includes("\n\n")) break;
-    }
-    return JSON.parse(text.slice("data: ".length, text.indexOf("\n\n"))) as LiveSnapshot;
   }
 
   test("the page shows the nodes and the traffic, and one that is opened later shows the earlier traffic and updates", async () => {
@@ -85,10 +52,10 @@ export function testLivePage(getLab: () => LabCheckout): void {
     });
 
     const later = await browser.newPage();
-    await later.goto(url);
+    await later.goto(`${url}?a=1`);
     await later.getByText(/^Requests: peak of [1-9]\d*\/s$/).waitFor();
     await later.getByText("Errors: 0").waitFor();
-    expect((await readSnapshot()).history.updates).not.toEqual([]);
+    expect(dashboard.last.snapshot.history.updates).not.toEqual([]);
     await later.close();
   });
 
@@ -96,7 +63,7 @@ export function testLivePage(getLab: () => LabCheckout): void {
     await startManualTestNode(lab, "s9");
     await awaitText("#nodes", "s9");
     await awaitText("#events", /The balancer added s9 \(Runtime API, \d+ ms\)\.\n\+ server s9 /);
-    await awaitText("#headline", "3 of 3 nodes serve");
+    await awaitText("#headline", "2 of 2 nodes serve, plus 1 manually added node");
     const parts = [
       "container: running",
       "gossip: alive",
@@ -109,41 +76,82 @@ export function testLivePage(getLab: () => LabCheckout): void {
 
     await lab.container("s2").stop({ t: 10 });
     await awaitText("#nodes", /^s2\s+stopped/);
-    await awaitText("#headline", "2 of 3 nodes serve");
+    await awaitText("#headline", "1 of 2 nodes serve");
     // On a busy machine, a failed health check or the container's exit can precede the removal.
     await awaitText("#events", "s2 is stopped.");
     await awaitText("#events", /The balancer removed s2[^]*The balancer added s9/);
-    await awaitText("#problems", `s2 is stopped.\nnpx pulumi up --stack ${lab.stack}`);
+    await awaitText("#problems", `s2 is stopped.\n\nRun: npx pulumi up --stack ${lab.stack}`);
     await lab.container("s2").start();
-    await awaitText("#headline", "3 of 3 nodes serve");
+    await awaitText("#headline", "2 of 2 nodes serve, plus 1 manually added node");
     await awaitText("#events", /s2 serves after \d+\.\d s\./);
   });
 
-  test("the page keeps updating after a restart of the balancer", async () => {
+  test("a dead balancer is an outage, and the page keeps updating after its restart", async () => {
     const nodes = await awaitAllServing();
-    const restartedAt = Date.now();
-    await lab.container("ha").restart();
-    const { text } = await eventually(async () => {
-      const { events } = await readSnapshot();
-      const event = events.find(
-        ({ at, text }) => at > restartedAt && text.includes("ha serves after"),
-      );
-      return event ?? Promise.reject(new Error("the page does not say that ha serves again"));
-    });
-    await awaitText("#events", text);
+    await lab.container("ha").kill();
+    await awaitText("#headline", "The site is down");
+    await awaitText("#traffic", "traffic is not measured");
+    await awaitText("#history", /Errors: the balancer was down for \d+ s/);
+    expect(await page.locator("#nodes").innerText()).not.toMatch(/requests\/s|\+\d/);
+    await dashboard.takeScreenshots("dead balancer");
+    await lab.container("ha").start();
+    await awaitText("#events", /^\S+ ha serves after/m);
     // The page must not report this before the balancer really serves.
     expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
     expect(await awaitAllServing()).toEqual(nodes);
   });
 
-  test("a button sends requests, and the page says how many are lost", async () => {
+  test("a closed site says so, with the command that opens it", async () => {
+    await lab.run("close");
+    await awaitText("#headline", "The site is closed");
+    await awaitText("#closed", `Run: npx scaling-lab open --stack ${lab.stack}`);
+    await dashboard.takeScreenshots("closed");
+    await lab.run("open");
+    await awaitAllServing();
+  });
+
+  test("without news the page is grey, its button stays on it, and it recovers by itself", async () => {
+    const expectGrey = async (reason: string) => {
+      await awaitText("#traffic", reason);
+      expect([await page.title(), await page.locator("body").getAttribute("class")]).toEqual([
+        "No current data",
+        "stale",
+      ]);
+    };
+    dashboard.live.kill("SIGSTOP");
+    await expectGrey("sends no news");
+    await dashboard.takeScreenshots("no news");
+    dashboard.live.kill("SIGCONT");
+    await awaitAllServing();
+
+    dashboard.live.kill("SIGKILL");
+    await expectGrey("live has stopped");
+    await page.getByRole("button").click({ force: true });
+    const restartedAt = Date.now();
+    await dashboard.startLive();
+    await awaitAllServing();
+    expect([page.url(), await page.locator("#visits").innerText()]).toEqual([url, ""]);
+    expect(dashboard.last.snapshot.history.steps.filter(({ from }) => from < restartedAt)).toEqual(
+      [],
+    );
+  });
+
+  test("the button sends requests and keeps the focus, and only news is announced to a screen reader", async () => {
     // Simulates a form on another website.
     const foreign = { method: "POST", headers: { origin: "http://localhost:1" } };
     expect((await fetch(`${url}visits`, foreign)).status).toBe(403);
     expect(await page.locator("#visits").innerText()).toBe("");
-    await page.getByRole("button").click();
+    await page.evaluate(`
+      window.announcements = 0;
+      new MutationObserver(() => announcements++).observe(
+        document.querySelector("[role=status]"),
+        { subtree: true, childList: true, characterData: true },
+      );`);
+    await page.getByRole("button").focus();
+    await page.keyboard.press("Enter");
     await awaitText("#visits", /^\d{2,} requests sent, 0 lost$/);
     expect(await page.getByRole("button").isDisabled()).toBe(true);
+    expect(await page.evaluate("[document.activeElement.id, announcements]")).toEqual(["visit", 0]);
   });
 
   test("another website cannot read the data by DNS rebinding", async () => {
@@ -155,7 +163,7 @@ export function testLivePage(getLab: () => LabCheckout): void {
   });
 
   test("HTML in the name of a node is escaped", async () => {
-    const snapshot = await readSnapshot();
+    const { snapshot } = dashboard.last;
     const name = `<img src=x onerror="document.title='owned'">`;
     const data = JSON.stringify({ ...snapshot, nodes: [{ ...snapshot.nodes[0], name }] });
     const other = await browser.newPage();
@@ -170,6 +178,7 @@ export function testLivePage(getLab: () => LabCheckout): void {
   test("the page fits on the screen of a phone", async () => {
     await page.setViewportSize(PHONE);
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(PHONE.width);
+    expect((await page.getByRole("button").boundingBox())!.height).toBeGreaterThanOrEqual(44);
   });
 
   test("the web application's page counts the views of a session and fits on a phone", async () => {
@@ -186,14 +195,15 @@ export function testLivePage(getLab: () => LabCheckout): void {
     const nodes = await awaitAllServing();
     const visit = await browser.newPage();
     await visit.goto(`http://127.0.0.1:${portOf(lab, "httpPort")}/`);
-    await visit.getByRole("button").click();
+    await visit.getByRole("button").press("Enter");
     const responses = visit.getByRole("status").locator("span");
     await responses.nth(19).waitFor();
     expect(new Set(await responses.allInnerTexts())).toEqual(new Set(nodes));
+    expect(await visit.evaluate("document.activeElement.tagName")).toBe("BUTTON");
   });
 
   test("the command exits with 0 on Ctrl-C", async () => {
-    live.kill("SIGINT");
-    expect(await once(live, "exit")).toEqual([0, null]);
+    dashboard.live.kill("SIGINT");
+    expect(await once(dashboard.live, "exit")).toEqual([0, null]);
   });
 }

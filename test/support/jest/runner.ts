@@ -14,11 +14,14 @@ import { listPassed, readCommit, RESULTS_FILE, saveResult, type Outcome } from "
  */
 const NEED_WHOLE_CPU = [
   "balancerUpgrade",
+  "dashboard",
+  "exampleDashboard",
   "largeLab",
   "releaseLosses",
   "restartedWorker",
   "scaling",
   "stopFirst",
+  "swarmDashboard",
   "swarmFaults",
   "swarmMove",
   "swarmReleases",

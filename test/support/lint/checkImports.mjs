@@ -15,6 +15,7 @@ const ORDER = [
   "lib/provider/",
   "lib/plan/",
   "lib/checks/",
+  "lib/status/",
   "lib/site/",
   "images/",
   "rollout/",

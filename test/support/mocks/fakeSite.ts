@@ -73,6 +73,8 @@ export class FakeSite {
     originals: this.withChangeHook(this.originals()),
     logInfo: () => undefined,
     showHeadline: () => undefined,
+    reportPhase: async () => undefined,
+    reportFailure: () => undefined,
   });
 
   private withChangeHook<T extends object>(tool: T): T {

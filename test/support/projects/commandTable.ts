@@ -51,7 +51,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
     ],
   },
   setup: { calls: [{ says: /^/ }] },
-  status: { calls: [{ says: /1 of 1 nodes serve/ }] },
+  status: { calls: [{ says: /1 of 1 node serves/ }] },
   logs: { calls: [{ says: / ha\S* +\S/ }] },
   live: { calls: [{ says: /http:\/\/127\.0\.0\.1:\d+\//, isEndless: true, use: readFirstEvent }] },
   run: { calls: [{ args: ["echo", "in a node"], says: /in a node/ }] },

@@ -16,6 +16,7 @@ import { LAB } from "../../support/data/labConfig";
 jest.mock("../../../lib/haproxy/client", () => ({
   callConfigurator: () => Promise.resolve({ done: true }),
 }));
+jest.mock("../../../resources/checkSite", () => ({ checkSite: () => Promise.resolve(false) }));
 jest.mock("../../../lib/engine/connect", () => ({
   connectDocker: () => ({
     getContainer: () => ({ inspect: () => Promise.resolve({ State: { Running: true } }) }),
@@ -29,6 +30,7 @@ const haproxyConfig = defineHaproxyConfig(stages);
 
 const state: HaproxyConfigInputs = {
   container: "c1",
+  __balancer: "ha",
   text: "global\n",
   backends: { s1: "n1", s2: "n2" },
   __declaration: {
@@ -118,6 +120,8 @@ describe("in a migration", () => {
     traffic,
     logInfo: jest.fn(),
     showHeadline: jest.fn(),
+    reportPhase: jest.fn(),
+    reportFailure: jest.fn(),
   } as unknown as RolloutTools;
   const log = jest.fn();
   const { signal } = new AbortController();

@@ -1,6 +1,6 @@
 import { readArguments } from "../../../tools/cli/command";
 import run, { findSuffix } from "../../../tools/run";
-import type { LabContainer } from "../../../tools/site/inventory";
+import type { LabContainer } from "../../../lib/status/containers";
 
 test.each<[string[], string | undefined, string[]]>([
   [

@@ -70,7 +70,7 @@ scenario("the example site with custom rules", (test) => {
     expect(lost).toEqual([]);
     expect(output).toContain("s1 already got the new version.");
     expect(await site.readPage()).toContain("<h1>Released</h1>");
-    expect(await site.type(STATUS)).toMatch(/1 of 1 nodes serve[^]*Half a release/);
+    expect(await site.type(STATUS)).toMatch(/1 of 1 node serves[^]*Half a release/);
   });
 
   test.step("a corrected rule completes the release without a lost request", async () => {

@@ -135,7 +135,7 @@ describe("with one node, which keeps each edit", () => {
     });
     const { output } = await lab.run("status");
     expect(output).toContain(await lab.output<string>("balancerAddress"));
-    expect(output).toContain("No problems. 1 of 1 nodes serve.");
+    expect(output).toContain("No problems. 1 of 1 node serves.");
 
     const ids = await readIds(STACK);
     const clean = await lab.run("clean", "--yes");

@@ -66,7 +66,8 @@ test("an idle configurator sends HAProxy no commands, and a new member wakes it"
     await writeNodes(paths.nodes, nodes);
     await writePushed(declaration);
     agent.members = nodes.map(({ name, address }) => memberOf(name, address));
-    void new Reconciler(new Broadcast(() => Promise.reject(new Error()))).follow();
+    const unused = () => Promise.reject(new Error());
+    void new Reconciler(new Broadcast(unused, unused)).follow();
 
     const isQuiet = async () => {
       const before = haproxy.commands.length;

@@ -39,13 +39,13 @@ jest.mock("../../../../lib/engine/exec", () => ({
 
 describe("the configurator", () => {
   const configurator = {
-    broadcast: { reportProblem: jest.fn() },
     status: () => Promise.resolve({ live: "global\n" }),
     cluster: () => Promise.reject(new Error("no")),
   } as unknown as Configurator;
   let folder: string;
   let server: Server;
   beforeAll(async () => {
+    jest.spyOn(console, "error").mockReturnValue();
     folder = mkdtempSync(join(tmpdir(), "requests-"));
     server = createServer(
       { allowHalfOpen: true },

@@ -1,8 +1,12 @@
 import type { Sample, Views } from "../../../../lib/haproxy/protocol/watch";
 import { Recorder } from "../../../../tools/live/recorder";
 import { compareSamples } from "../../../../tools/live/traffic";
-import type { NodeServingState } from "../../../../tools/site/nodeState";
-import type { LabModel, LabNode } from "../../../../tools/site/siteModel";
+import type { UpdateReport } from "../../../../lib/haproxy/protocol/update";
+import type { LabNode } from "../../../../lib/status/nodes";
+import type { NodeServingState } from "../../../../lib/status/nodeState";
+import { assessUpdate } from "../../../../lib/status/update";
+import type { LabModel } from "../../../../tools/site/siteModel";
+import { buildReport } from "../../../support/data/updateReport";
 
 const NOON = 1_800_000_000_000;
 beforeEach(() => {
@@ -52,7 +56,7 @@ const model = (...nodes: LabNode[]): LabModel => ({
 test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => {
   const recorder = new Recorder();
   const draw = () => recorder.buildSnapshot(model(node("s1", "serving")));
-  expect(draw().traffic).toEqual({ requests: 0, errors: 0, p95: undefined });
+  expect(draw().traffic).toBeUndefined();
   for (const reply of [
     sample(0, 0),
     sample(2000, 500),
@@ -63,7 +67,7 @@ test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => 
   }
   const { traffic, nodes } = draw();
   expect(traffic).toEqual({ requests: 40, errors: 2, p95: 5 });
-  expect(nodes[0]).toMatchObject({ name: "s1", requests: 40, errors: 0 });
+  expect(nodes[0]).toMatchObject({ name: "s1", traffic: { requests: 40, errors: 0 } });
   recorder.recordReply(sample(3000, 2));
   expect(draw().traffic).toMatchObject({ requests: 2, errors: 0 });
 });
@@ -114,12 +118,7 @@ test("events are listed once, the newest first, even if the balancer repeats the
     { at: NOON + 3000, text: "s1 is stopped." },
     { at: NOON + 2000, text: "s2 serves after 1.0 s." },
     { at: NOON + 1000, text: "s2 was added." },
-    {
-      at: NOON - 5,
-      text: "The balancer added s2 (reload, 5 ms).",
-      diff: ["+ server s2"],
-      label: "adds s2",
-    },
+    { at: NOON - 5, text: "The balancer added s2 (reload, 5 ms).", diff: ["+ server s2"] },
   ]);
 });
 
@@ -200,51 +199,138 @@ test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy d
     if (second === 611) recorder.discardCurrent();
   }
   jest.advanceTimersByTime(622_000);
-  const { until, steps } = recorder.buildSnapshot(model()).history;
-  expect(until).toBe(NOON + 620_000);
-  expect(steps[0]).toEqual({ at: NOON + 20_000, requests: 150, errors: 0, p95: 5 });
-  expect(steps.map(({ at }) => (at - NOON) / 1000).slice(-4)).toEqual([585, 590, 610, 615]);
+  const { steps } = recorder.buildSnapshot(model()).history;
+  expect(steps[0]).toEqual({
+    from: NOON + 25_000,
+    to: NOON + 30_000,
+    requests: 150,
+    errors: 0,
+    p95: 5,
+  });
+  const periods = steps.map(({ from, to }) => `${(from - NOON) / 1000} to ${(to - NOON) / 1000}`);
+  expect(periods.slice(-4)).toEqual(["590 to 595", "595 to 599", "612 to 615", "615 to 620"]);
 });
 
-test("the history marks a change of haproxy.cfg by its cause, whatever the log says", () => {
+test("a dead balancer is an outage, in which nothing is measured", () => {
   const recorder = new Recorder();
-  const apply = { what: "apply", way: "reload", ms: 5, change: "+s2", reason: "any text" } as const;
-  for (const [i, cause] of (["push", "members", "roll"] as const).entries()) {
-    recorder.recordReply({ event: { id: String(i), at: NOON + i, cause, diff: [], ...apply } });
-  }
-  expect(recorder.buildSnapshot(model()).history.updates).toEqual([
-    { at: NOON + 2, label: "adds s2" },
-    { at: NOON, label: "adds s2" },
-  ]);
+  recorder.recordReply({ views: { ...views, changed: { s1: { gossip: NOON } } } });
+  recorder.recordReply(sample(0, 0));
+  recorder.recordReply(sample(500, 10));
+  const balancers = [{ ...node("ha", "stopped", "docker start ha"), isDown: true }];
+  const dead = {
+    ...model(node("s1", "unknown")),
+    balancers,
+    problems: [{ text: "", command: "" }],
+  };
+  recorder.buildSnapshot(dead);
+  jest.advanceTimersByTime(2000);
+  expect(recorder.buildSnapshot(dead)).toMatchObject({
+    headline: "The site is down",
+    tone: "bad",
+    traffic: undefined,
+    nodes: [{ traffic: undefined, journey: [] }],
+    history: { outages: [{ from: NOON, to: NOON + 2000 }] },
+  });
 });
 
-test.each([
-  ["roll", "+spare1 +spare2", "rollout"],
-  ["roll", "-s2 -s3", "removes s2, s3"],
-  ["push", "", "new settings"],
-] as const)("the cause %s with the change %j has the label %j", (cause, change, label) => {
-  const recorder = new Recorder();
-  const apply = { what: "apply", way: "reload", ms: 5, reason: "" } as const;
-  recorder.recordReply({ event: { id: "1", at: NOON, cause, change, diff: [], ...apply } });
-  expect(recorder.buildSnapshot(model()).history.updates).toEqual([{ at: NOON, label }]);
+test("a balancer that only fails to report is not called an outage", () => {
+  const balancers = [node("ha", "failing", "docker logs ha")];
+  const { headline, history } = new Recorder().buildSnapshot({ ...model(), balancers });
+  expect([headline, history.outages]).toEqual(["The balancer does not respond", []]);
 });
 
-test("with an older balancer, the history marks each update once, and no other change of haproxy.cfg", () => {
+test("a closed site says so with the command that opens it, and its 503 responses are no alarm", () => {
   const recorder = new Recorder();
-  const reasons = [
-    "push 1a2b",
-    "replaced nodes",
-    "the replacement of s1",
-    '"s9" alive',
-    "a regular check",
-  ];
-  for (const [i, reason] of [...reasons, ...reasons].entries()) {
-    const id = i % reasons.length;
-    const apply = { what: "apply", way: "reload", ms: 5, change: "+s2" } as const;
-    recorder.recordReply({ event: { id: String(id), at: NOON + id, reason, diff: [], ...apply } });
-  }
-  const { updates } = recorder.buildSnapshot(model()).history;
-  expect(updates.map(({ at }) => at)).toEqual([NOON + 2, NOON + 1, NOON]);
+  recorder.recordReply(sample(0, 0));
+  recorder.recordReply(sample(1000, 20, 20));
+  expect(recorder.buildSnapshot(model()).tone).toBe("bad");
+  expect(recorder.buildSnapshot({ ...model(), closedSince: NOON })).toMatchObject({
+    headline: "The site is closed",
+    tone: "warning",
+    closed: { command: "npx scaling-lab open --stack dev" },
+  });
+});
+
+describe("an update", () => {
+  const rollout = { service: "", order: "start-first" } as const;
+  const canary = { next: { requests: 50, failed: 1 }, current: { requests: 40, failed: 0 } };
+  const report = (ms: number, fields: Partial<UpdateReport>) => ({
+    event: {
+      id: `report ${ms}`,
+      at: NOON + ms,
+      what: "update" as const,
+      report: buildReport({ startedAt: NOON, ...fields }),
+    },
+  });
+  const apply = (ms: number, cause: "roll" | "push", change: string) => ({
+    event: {
+      id: `apply ${ms}`,
+      at: NOON + ms,
+      what: "apply" as const,
+      way: "reload" as const,
+      ms: 5,
+      reason: "",
+      cause,
+      change,
+      diff: [],
+    },
+  });
+
+  test("with a rollout is three events and one mark, also if the balancer repeats them", () => {
+    const recorder = new Recorder();
+    const replies = [
+      report(0, {}),
+      report(1000, { rollout, steps: ["starting"] }),
+      apply(2000, "roll", "+spare1"),
+      report(3000, { rollout, canary, steps: ["replacing"] }),
+      apply(4000, "roll", "-s1"),
+      report(5000, { rollout, canary, steps: ["finishing"], endedAt: NOON + 5000 }),
+    ];
+    for (const reply of [...replies, ...replies]) recorder.recordReply(reply);
+    const { events, history } = recorder.buildSnapshot(model());
+    expect(events.map(({ text }) => text)).toEqual([
+      "The update succeeded after 5 s.",
+      "Canary check. New version: 2.0 % errors (1 of 50). Old version: 0.0 % errors (0 of 40).",
+      "An update began.",
+    ]);
+    expect(history.updates).toEqual([{ from: NOON, to: NOON + 5000, label: "rollout" }]);
+  });
+
+  test("that scales keeps its change of haproxy.cfg", () => {
+    const recorder = new Recorder();
+    for (const reply of [report(0, {}), apply(1, "roll", "-s2 -s3")]) recorder.recordReply(reply);
+    const { events, history } = recorder.buildSnapshot(model());
+    expect(events[0].text).toBe("The balancer removed s2 and s3 (reload, 5 ms).");
+    expect(history.updates).toMatchObject([{ label: "removes s2 and s3" }]);
+  });
+
+  test("hides the changes that it makes, but not a node that dies; a killed one ends as interrupted", () => {
+    const recorder = new Recorder();
+    recorder.recordReply(report(0, {}));
+    const draw = (isSenderDead: boolean, ...nodes: LabNode[]) => {
+      jest.advanceTimersByTime(1000);
+      const update = assessUpdate(recorder.report, { isSenderDead });
+      return recorder.buildSnapshot({ ...model(...nodes), update });
+    };
+    draw(false, node("s1", "serving"));
+    const nodes = [node("s1", "stopped", "docker start s1"), node("spare1", "starting")];
+    draw(false, ...nodes);
+    const { events, history } = draw(true, ...nodes);
+    expect(events.map(({ text }) => text)).toEqual([
+      'The update was interrupted in the step "Prepare".',
+      "s1 is stopped.",
+      "An update began.",
+    ]);
+    expect(history.updates).toEqual([{ from: NOON, to: NOON + 2000, label: "interrupted" }]);
+  });
+
+  test("is remembered while its new balancer has no report", () => {
+    const recorder = new Recorder();
+    recorder.recordReply(report(0, { steps: ["balancer"] }));
+    recorder.discardCurrent();
+    recorder.recordReply({ views });
+    expect(recorder.report?.steps).toEqual(["balancer"]);
+  });
 });
 
 test.each<[before: Sample["times"], after: Sample["times"], ms: number | undefined]>([

@@ -5,11 +5,8 @@ import {
   ROLE_LABEL,
   STACK_LABEL,
 } from "../../../../lib/engine/labels";
-import {
-  toSiteInventory,
-  type SiteInventory,
-  type LabContainer,
-} from "../../../../tools/site/inventory";
+import type { LabContainer } from "../../../../lib/status/containers";
+import { toSiteInventory, type SiteInventory } from "../../../../tools/site/inventory";
 import { findLab, requireBalancer } from "../../../../tools/site/lab";
 import { formatTable } from "../../../../tools/cli/table";
 import { Stack } from "../../../../tools/stack/stack";

@@ -1,5 +1,6 @@
 import type { ClusterView } from "../../../../lib/haproxy/protocol/control";
-import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
+import type { LabContainer } from "../../../../lib/status/containers";
+import type { SiteInventory } from "../../../../tools/site/inventory";
 import {
   checkNewNodeName,
   chooseAddress,

@@ -1,8 +1,10 @@
 import type { ProxyNode } from "../../../../lib/haproxy/render";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 import type { ClusterView, Member } from "../../../../lib/haproxy/protocol/control";
-import { buildSiteModel, listUnexplained, type LabModel } from "../../../../tools/site/siteModel";
-import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
+import { listUnexplained, nameAsMembers } from "../../../../lib/status/nodes";
+import { buildSiteModel, type LabModel } from "../../../../tools/site/siteModel";
+import type { LabContainer } from "../../../../lib/status/containers";
+import type { SiteInventory } from "../../../../tools/site/inventory";
 
 const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9: "10.0.0.254" };
 const node = (name: string): ProxyNode => ({ name, address: addresses[name], port: 3000 });
@@ -44,10 +46,11 @@ const cluster: ClusterView = {
 };
 const containers = ["ha", ...names].map((name) => container(name));
 const buildModel = (siteContainers = containers, view?: ClusterView): LabModel =>
-  buildSiteModel(
-    { stack: "dev", containers: siteContainers, relays: [] as LabContainer[] } as SiteInventory,
-    view,
-  );
+  buildSiteModel({
+    ...({ stack: "dev", relays: [] as LabContainer[] } as SiteInventory),
+    containers: nameAsMembers(siteContainers, view),
+    cluster: view,
+  });
 
 test("a lab without problems", () => {
   const parts = { gossip: "alive", "/nodes": "yes", cfg: "yes", HAProxy: "UP", check: "L7OK" };
@@ -62,6 +65,7 @@ test("a lab without problems", () => {
         ...common,
         name: "s9",
         address: "10.0.0.254",
+        kind: "manual",
         details: { declared: "by hand", ...details },
       },
     ],
@@ -86,7 +90,7 @@ test("a node whose health check a rollout has turned off serves, and nobody has 
 
 test("a machine of a Swarm that is down is a problem, although all nodes serve", () => {
   const site = { stack: "dev", containers, relays: [], downEngines: ["m2"] };
-  const { problems } = buildSiteModel(site as unknown as SiteInventory, cluster);
+  const { problems } = buildSiteModel({ ...(site as unknown as SiteInventory), cluster });
   expect(problems).toEqual([
     expect.objectContaining({ text: expect.stringContaining("The machine m2 is down") as string }),
   ]);
@@ -275,7 +279,7 @@ test("each service of a compose file shows its version, as the nodes do", () => 
     { ...service, name: "db" },
   ];
   const lab = { stack: "dev", containers, relays: [], services };
-  expect(buildSiteModel(lab as unknown as SiteInventory, cluster).services).toEqual([
+  expect(buildSiteModel({ ...(lab as unknown as SiteInventory), cluster }).services).toEqual([
     { name: "worker", state: "Up 1 hour", version: "0123456789ab" },
     { name: "db", state: "Up 1 hour", version: "-" },
   ]);
@@ -341,10 +345,9 @@ test("a webhook that refuses alerts is a problem", () => {
 test("the log explains a node that fails its health check, but not one that is stopped", () => {
   const view = { ...cluster, servers: names.map((name) => server(name, down)) };
   const siteContainers = [container("ha"), container("s1"), container("s9", { state: "exited" })];
-  const inventory = { stack: "dev", containers: siteContainers } as SiteInventory;
-  expect(listUnexplained(inventory, view)).toMatchObject([
-    { node: { name: "s1" }, container: siteContainers[1] },
-  ]);
+  expect(
+    listUnexplained({ stack: "dev", containers: siteContainers, cluster: view }),
+  ).toMatchObject([{ node: { name: "s1" }, container: siteContainers[1] }]);
   expect(JSON.stringify(buildModel(siteContainers, view))).not.toContain("logOf");
 });
 

@@ -6,7 +6,7 @@ import { PHASES } from "../../../../rollout/resources/phases";
 import { CanaryFailure, type StageState } from "../../../../rollout/resources/stage";
 import { runStage } from "../../../../rollout/resources/run";
 import { nameMark } from "../../../../rollout/imageMarks";
-import type { LabContainer } from "../../../../tools/site/inventory";
+import type { LabContainer } from "../../../../lib/status/containers";
 import { listHung } from "../../../../tools/update/hungNodes";
 import {
   chooseWatched,

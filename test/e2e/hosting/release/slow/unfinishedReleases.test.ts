@@ -24,7 +24,6 @@ test("half a release is called that, and `rollback` undoes it", async () => {
     const output = await site.fail(command);
     expect(output).toMatch(/Half a release: .* for api, but not for web\.[^]*scaling-lab rollback/);
     expect(output).not.toContain("No node was replaced");
-    expect(output.includes("With a shared state, this is normal")).toBe(command === STATUS);
   }
   expect((await site.get("/api")).body).toBe("2");
   await site.type(ROLLBACK);

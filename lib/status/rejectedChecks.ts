@@ -2,10 +2,10 @@
  * Finds health checks that the application rejects. A node can pass such a check, so nothing else reveals them, while
  * the application logs each as an error or runs out of its rate limit.
  */
-import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
-import { suffixOf } from "../../lib/settings/nodeName";
-import { formatSet } from "../../lib/settings/hints";
-import { pathOfPage } from "../../lib/text/pathOfPage";
+import { pathOf, type ClusterView } from "../haproxy/protocol/control";
+import { suffixOf } from "../settings/nodeName";
+import { formatSet } from "../settings/hints";
+import { pathOfPage } from "../text/pathOfPage";
 
 /** The likely cause of each HTTP status, and the setting that helps. */
 const REJECTIONS = [

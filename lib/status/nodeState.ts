@@ -1,7 +1,7 @@
 /** Determines the state of one web node or balancer of the running site. Pure functions. */
-import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
-import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
-import type { LabContainer } from "./inventory";
+import { commandToStart, STOPPED_STATES } from "../engine/containerState";
+import { pathOf, type ClusterView } from "../haproxy/protocol/control";
+import type { LabContainer } from "./containers";
 import {
   formatCheckResult,
   isDown,
@@ -9,14 +9,16 @@ import {
   isLastResort,
   isUp,
   type ServerStatus,
-} from "../../lib/haproxy/serverStatus";
+} from "../haproxy/serverStatus";
 
 export type NodeServingState =
   /** The node receives requests. */
   | "serving"
+  /** The node has the new version, and gets a part of the requests during a canary check. */
+  | "canary"
   /** A balancer on another engine, of which only Swarm's report is known. */
   | "running"
-  /** The node started less than 10 s ago and has not passed a health check yet. */
+  /** The node has not passed a health check yet. It started less than 10 s ago, or an update is starting it. */
   | "starting"
   /** The node's health check times out, but it receives requests, because no other node is healthy. */
   | "busy"
@@ -42,13 +44,16 @@ export interface NodeAssessment {
   command?: string;
   /** Whether the node receives requests despite its failed health check, because no other node is healthy. */
   isLastResort?: boolean;
+  keepsCrashing?: boolean;
+  /** For a balancer: whether it is known not to serve. */
+  isDown?: boolean;
 }
 
 /** An assessment, with the container whose log shows the cause if nothing else explains the problem. */
-type Diagnosis = NodeAssessment & { logOf?: LabContainer };
+export type Diagnosis = NodeAssessment & { logOf?: LabContainer };
 
 export const receivesRequests = ({ state, isLastResort = false }: NodeAssessment) =>
-  state === "serving" || isLastResort;
+  state === "serving" || state === "canary" || isLastResort;
 
 /** What the parts of the site know about one node. */
 export interface NodeFacts {
@@ -66,18 +71,43 @@ export interface NodeFacts {
 
 export const commandToRepair = (stack: string) => `npx pulumi up --refresh --stack ${stack}`;
 
+export const commandToShowLog = ({ containerName, engine }: LabContainer) =>
+  `docker ${engine ? "service " : ""}logs ${containerName}`;
+
 const referToLog = (container: LabContainer) => ({
-  command: `docker ${container.engine ? "service " : ""}logs ${container.containerName}`,
+  command: commandToShowLog(container),
   logOf: container,
 });
 
-export function assessBalancer(
-  container: LabContainer,
-  stack: string,
-  cluster?: ClusterView,
-): Diagnosis {
+/** Matches Docker's status text for an uptime below 10 s. */
+export const isJustStarted = ({ status = "" }: LabContainer) =>
+  /^Up (Less than a|\d) second/.test(status);
+
+interface SiteFacts {
+  stack: string;
+  cluster?: ClusterView;
+  /** See `ObservedSite`. */
+  healthyAt?: number;
+}
+
+const hasCrashedRepeatedly = ({ restartCount = 0 }: LabContainer) => restartCount > 1;
+
+/** A container that serves right now keeps crashing too if it has done so again since its health check. */
+const hasCrashedAgain = (container: LabContainer, { healthyAt = Infinity }: SiteFacts) =>
+  hasCrashedRepeatedly(container) && (container.exitedAt ?? 0) > healthyAt;
+
+const judgeCrashing = (container: LabContainer): Diagnosis => ({
+  state: "failing",
+  reason: "it keeps crashing",
+  keepsCrashing: true,
+  ...referToLog(container),
+});
+
+export function assessBalancer(container: LabContainer, site: SiteFacts): Diagnosis {
+  const { cluster, stack } = site;
   if (container.state !== "running") return judgeStopped(container, stack);
   if (container.isElsewhere) return { state: "running" };
+  if (hasCrashedAgain(container, site)) return judgeCrashing(container);
   if (cluster?.servers) return { state: "serving" };
   const reason = cluster ? "HAProxy does not run" : "it does not respond";
   return { state: "failing", reason, ...referToLog(container) };
@@ -90,6 +120,7 @@ function judgeStopped(container: LabContainer, stack: string): Diagnosis {
     const command = commandToStart(containerName, state, stack);
     return { state: state === "paused" ? "paused" : "stopped", command };
   }
+  if (state === "restarting" && hasCrashedRepeatedly(container)) return judgeCrashing(container);
   const reason = `its container is ${state}`;
   const isFailing = ["restarting", "failed", "rejected"].includes(state);
   if (isFailing) return { state: "failing", reason, ...referToLog(container) };
@@ -97,7 +128,8 @@ function judgeStopped(container: LabContainer, stack: string): Diagnosis {
   return { state: "starting", reason };
 }
 
-export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): Diagnosis {
+export function assessNode(facts: NodeFacts, site: SiteFacts): Diagnosis {
+  const { cluster, stack } = site;
   const { container, server, isInConfig, isDeclared, isManuallyAdded, gossip } = facts;
   const repair = commandToRepair(stack);
   if (container === undefined && isDeclared) {
@@ -107,6 +139,7 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
     const judged = judgeStopped(container, stack);
     return isDeclared ? judged : { state: judged.state, reason: judged.reason };
   }
+  if (container && hasCrashedAgain(container, site)) return judgeCrashing(container);
   if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not respond" };
   if (server && isUp(server) && container?.status?.includes("(unhealthy)")) {
     const command = `docker inspect --format '{{json .State.Health.Log}}' ${container.containerName}`;
@@ -139,11 +172,8 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
     const isManaged = container.origin === "pulumi" || container.isSpare;
     return { state: "idle", reason: isManaged ? "its update is not finished" : reason };
   }
-  // Matches Docker's status text for an uptime below 10 s.
-  const isNew = /^Up (Less than a|\d) second/.test(container.status ?? "");
-  if (isNew && (container.restartCount ?? 0) > 1) {
-    return { state: "failing", reason: "it keeps crashing", ...referToLog(container) };
-  }
+  const isNew = isJustStarted(container);
+  if (isNew && hasCrashedRepeatedly(container)) return judgeCrashing(container);
   if (isNew) return { state: "starting", reason };
   if (facts.hasJustLeft) return { state: "leaving", reason: "it finishes its open requests" };
   if (server && isLastResort(server, cluster.servers)) {

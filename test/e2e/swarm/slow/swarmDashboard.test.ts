@@ -1,0 +1,66 @@
+/** `status` and the dashboard during updates on a Swarm of three machines. */
+import { sendDuring } from "../../../../tools/live/load";
+import {
+  Dashboard,
+  expectHealthyUpdate,
+  expectNoSecondUpdate,
+  listSteps,
+  terminalOf,
+  type Recording,
+} from "../../../support/lab/dashboard";
+import { SwarmLab } from "../../../support/lab/swarmLab";
+
+let swarm: SwarmLab;
+let dashboard: Dashboard;
+beforeAll(async () => {
+  swarm = await SwarmLab.create("e2e-swarm-live");
+  await swarm.awaitAgreement();
+  dashboard = await Dashboard.open(terminalOf(swarm.lab));
+});
+afterAll(async () => {
+  await dashboard?.close();
+  await swarm?.remove();
+});
+
+async function record(update: () => Promise<unknown>): Promise<Recording> {
+  let recording!: Recording;
+  await sendDuring(
+    swarm.machines[0].url,
+    () => 10,
+    async () => (recording = await dashboard.record(update)),
+  );
+  return recording;
+}
+
+test("scaling either way shows no problem", async () => {
+  expectHealthyUpdate(await record(() => swarm.scale(3)));
+  expectHealthyUpdate(await record(() => swarm.scale(2)));
+});
+
+test("a release shows no problem, and claims neither spare nodes nor a canary check", async () => {
+  swarm.lab.edit("images/webapp/Dockerfile", /$/, "LABEL rolled=1\n");
+  const recording = await record(() => swarm.lab.up());
+  expectHealthyUpdate(recording);
+  expect(listSteps(recording)).toContain("Replace the nodes");
+  for (const { text } of recording.frames) expect(text).not.toMatch(/spare|canary/i);
+});
+
+test("a change of the balancers shows no problem", async () => {
+  await swarm.lab.configure("serverTimeout", 45);
+  expectHealthyUpdate(await record(() => swarm.lab.up()));
+});
+
+test("a release that crashes is shown as rejected, with its log and the version that serves", async () => {
+  const [{ version }] = dashboard.last.snapshot.nodes;
+  const crash = 'ENTRYPOINT ["sh", "-c", "echo bad setting; exit 1"]\n';
+  const undo = swarm.lab.edit("images/webapp/Dockerfile", /$/, crash);
+  const recording = await record(() => swarm.lab.pulumi("up", "--yes", "--skip-preview")).finally(
+    undo,
+  );
+  expect(recording.frames.filter(({ tone }) => tone === "good")).toEqual([]);
+  for (const text of [recording.frames.at(-1)!.text, recording.statuses.at(-1)!.output]) {
+    expect(text).toMatch(/The release was rejected[^]*s1 keeps crashing[^]*bad setting/);
+    expect(text).toContain(`Serving now: s1 and s2 (image ${version}).`);
+  }
+  expectNoSecondUpdate(recording);
+});
