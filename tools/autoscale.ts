@@ -126,12 +126,12 @@ export async function runAutoscaler(
   };
   const log = async (line: string) => {
     console.log(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
-    // Also shows the line on the live page.
+    // Also shows the line on the dashboard.
     await findLab(stack)
       .then((lab) =>
         callConfigurator(requireBalancer(lab).id, { do: "note", text: `autoscale: ${line}` }),
       )
-      .catch(({ message }: Error) => console.error(`not shown on the live page: ${message}`));
+      .catch(({ message }: Error) => console.error(`not shown on the dashboard: ${message}`));
   };
   await checkChanges(stack, site);
   console.log(`The autoscaler starts with ${countNodes(await findLab(stack))} nodes.`);

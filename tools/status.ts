@@ -55,20 +55,18 @@ function formatWaitingHint({ stack, update }: LabModel): string {
 function formatUpdate(model: LabModel): string[] {
   const story = tellUpdate(model);
   if (!story || story.state === "done") return [];
-  const { at, command, notes, rates, reason, state, title } = story;
+  const { at, notes, rates, reason, state, title } = story;
   const isCanary = state === "running" && model.update?.step === "starting";
   const details = [
     ...(isCanary ? rates.map(({ label, rate }) => `${label}: ${rate}`) : []),
     ...(reason?.split("\n") ?? []),
   ];
-  const hasOwnProblem = model.problems.some((problem) => problem.command === command);
   return [
     "",
     styleText(model.update?.failure ? "yellow" : "cyan", title),
     ...(at ? [`It ended at ${new Date(at).toLocaleString()}.`] : []),
     ...details.map((line) => `  ${line.replace(/\p{C}/gu, "?")}`),
     ...notes,
-    ...(command && !hasOwnProblem ? [`To continue it, run:\n  ${command}`] : []),
   ];
 }
 
@@ -114,6 +112,17 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   return [...lines, ...problems.map(formatProblem)].join("\n");
 }
 
+/** Scripts rely on these fields, so the update's report is reduced to those that can stay as they are. */
+function formatJson({ update, ...model }: LabModel): string {
+  const { failure, state, step } = update ?? {};
+  const shown = {
+    state,
+    step: state === "running" ? step : failure?.step,
+    reason: failure?.reason,
+  };
+  return JSON.stringify({ ...model, update: update && shown }, undefined, 2);
+}
+
 export default command({
   about: "Shows the nodes, and each problem with the command that helps.",
   details:
@@ -144,7 +153,7 @@ export default command({
         error.message += `\n${formatProblem(reportInterruption(stack.name))}`;
       throw error;
     });
-    console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
+    console.log(json ? formatJson(model) : format(stack, model, details));
     if (!json && model.nodes.some(receivesRequests) && !isUpdateRunning(model))
       await warnAboutRedirectedChecks(stack);
     return isReady(model) ? 0 : 1;

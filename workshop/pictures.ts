@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import type { Page } from "playwright-core";
 import { browserStep, openBrowser } from "./browser";
 import { sendDuring } from "../tools/live/load";
 import { command, STACK } from "../tools/cli/command";
@@ -11,8 +11,17 @@ import type { Stack } from "../tools/stack/stack";
 
 const FOLDER = join(programFolder, "docs", "images");
 const VIEWPORT = { width: 1280, height: 784 };
-/** The page shows the last ten minutes. */
-const SECONDS = 600;
+/** Long enough to fill the charts, which show the last ten minutes. */
+const WAIT_MS = 1_200_000;
+
+async function captureCanaryCheck(page: Page): Promise<void> {
+  const check = page.locator("#update", { hasText: /running: canary check[^]*\(\d+ of \d\d+\)/ });
+  await check.waitFor({ timeout: WAIT_MS });
+  for (const colorScheme of ["light", "dark"] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.screenshot({ path: join(FOLDER, `live-${colorScheme}.png`) });
+  }
+}
 
 async function takeScreenshots(stack: Stack): Promise<void> {
   await completeSetupStep(browserStep);
@@ -28,11 +37,8 @@ async function takeScreenshots(stack: Stack): Promise<void> {
     await page.goto(await liveUrl);
     // The load rises and falls, as on a real site.
     const rate = (second: number) => 40 + 20 * Math.sin(second / 60);
-    await sendDuring(url, rate, () => delay(1000 * SECONDS));
-    for (const colorScheme of ["light", "dark"] as const) {
-      await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: join(FOLDER, `live-${colorScheme}.png`) });
-    }
+    console.log("Waiting for a canary check. Deploy a new version in another terminal.");
+    await sendDuring(url, rate, () => captureCanaryCheck(page));
   } finally {
     await browser.close();
     serverController.abort();
@@ -42,9 +48,9 @@ async function takeScreenshots(stack: Stack): Promise<void> {
 }
 
 export default command({
-  about: "Takes the screenshots of the live page in docs/images.",
+  about: "Takes the screenshots of the dashboard in docs/images.",
   details:
-    "Sends requests to the running site for ten minutes. An update during this time appears in the screenshots.",
+    "Sends requests to the running site, and waits up to 20 minutes for the canary check of an update.",
   supports: EVERY_KIND,
   touches: ["files", "machine"],
   options: { stack: STACK },

@@ -55,7 +55,7 @@ function findOverriddenCookie(config: Config): string | undefined {
 function findRenamedFrontend({ sections }: Config): string | undefined {
   if (sections.some(({ name }) => name === "localnodes")) return undefined;
   return (
-    `${TEMPLATE}: the frontend is no longer named localnodes. The live page then counts no visitors, and ` +
+    `${TEMPLATE}: the frontend is no longer named localnodes. The dashboard then counts no visitors, and ` +
     "an update just after a reload can lose requests. Restore the name."
   );
 }
@@ -101,7 +101,7 @@ function findTakenCounter(config: Config): string | undefined {
     index < histogram || !line.startsWith("http-response ");
   if (histogram < 0 || !lines.some(comesFirst)) return undefined;
   return (
-    "haproxy.cfg: a rule uses `track-sc0`, which the balancer needs for the response times on the live page. " +
+    "haproxy.cfg: a rule uses `track-sc0`, which the balancer needs for the response times on the dashboard. " +
     "Use `track-sc1` or `track-sc2`, and change fetches such as `sc_http_req_rate(0)` to match."
   );
 }

@@ -10,6 +10,7 @@ import {
   isUp,
   type ServerStatus,
 } from "../haproxy/serverStatus";
+import type { SiteUpdate } from "./update";
 
 export type NodeServingState =
   /** The node receives requests. */
@@ -83,10 +84,13 @@ const referToLog = (container: LabContainer) => ({
 export const isJustStarted = ({ status = "" }: LabContainer) =>
   /^Up (Less than a|\d) second/.test(status);
 
-interface SiteFacts {
+/** What is known about the site as a whole. */
+export interface SiteFacts {
   stack: string;
+  /** Undefined if the balancer does not respond. */
   cluster?: ClusterView;
-  /** See `ObservedSite`. */
+  update?: SiteUpdate;
+  /** When an update saw all nodes pass their health check, on the engine's clock. Only that update knows it. */
   healthyAt?: number;
 }
 

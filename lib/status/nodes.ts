@@ -6,20 +6,20 @@ import { isInMaintenance, type ServerStatus } from "../haproxy/serverStatus";
 import { BALANCER_NAME, STOP_SECONDS } from "../plan/topology";
 import { suffixOf } from "../settings/nodeName";
 import type { LabContainer } from "./containers";
-import { assessBalancer, assessNode, type Diagnosis, type NodeAssessment } from "./nodeState";
+import {
+  assessBalancer,
+  assessNode,
+  type Diagnosis,
+  type NodeAssessment,
+  type SiteFacts,
+} from "./nodeState";
 import { assessBalancerInUpdate, assessNodeInUpdate } from "./stateInUpdate";
 import { isRunning, type SiteUpdate } from "./update";
 
 /** Everything that was read about the nodes and the balancer of a site. */
-export interface ObservedSite {
-  stack: string;
+export interface ObservedSite extends SiteFacts {
   /** The balancers and the nodes. */
   containers: LabContainer[];
-  /** Undefined if the balancer does not respond. */
-  cluster?: ClusterView;
-  update?: SiteUpdate;
-  /** When an update saw all nodes pass their health check, on the engine's clock. Only that update knows it. */
-  healthyAt?: number;
   /** By name: the last error in the log of a failing container, and why an agent does not start; see diagnose.ts. */
   lastErrors?: Record<string, string | undefined>;
   agentErrors?: Record<string, string | undefined>;
@@ -166,7 +166,8 @@ function buildNode(name: string, site: ObservedSite): BuiltNode {
   const facts = { container, server, isInConfig, isDeclared, isManuallyAdded, gossip, hasJustLeft };
   const age = findAge(name, container, update);
   const { logOf, ...assessment }: Diagnosis =
-    assessNodeInUpdate({ ...facts, name, age }, site) ?? assessNode(facts, site);
+    assessNodeInUpdate({ ...facts, name, isOutdated: age === "old" }, site) ??
+    assessNode(facts, site);
   const kind = findKind(name, container, isDeclared, isManuallyAdded, update);
   const node = {
     ...assessment,

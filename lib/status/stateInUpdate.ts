@@ -6,8 +6,7 @@ import { findNameBeforeParking } from "../engine/containerName";
 import { isDraining, isInRotation } from "../haproxy/serverStatus";
 import { BALANCER_NAME } from "../plan/topology";
 import type { LabContainer } from "./containers";
-import type { LabNode, ObservedSite } from "./nodes";
-import type { NodeAssessment, NodeFacts } from "./nodeState";
+import type { NodeAssessment, NodeFacts, SiteFacts } from "./nodeState";
 import { isRunning } from "./update";
 
 const starting = (reason: string): NodeAssessment => ({ state: "starting", reason });
@@ -17,7 +16,7 @@ const formatTimes = (count: number) => (count === 1 ? "once" : `${count} times`)
 /** For a balancer that does not serve. @param container undefined if there is none */
 export function assessBalancerInUpdate(
   container: LabContainer | undefined,
-  { update }: ObservedSite,
+  { update }: SiteFacts,
 ): NodeAssessment | undefined {
   if (!isRunning(update) || ["paused", "restarting"].includes(container?.state ?? ""))
     return undefined;
@@ -28,25 +27,26 @@ export function assessBalancerInUpdate(
 }
 
 export function assessNodeInUpdate(
-  facts: NodeFacts & Pick<LabNode, "age" | "name">,
-  { cluster, update }: ObservedSite,
+  facts: NodeFacts & { name: string; isOutdated: boolean },
+  { cluster, update }: SiteFacts,
 ): NodeAssessment | undefined {
+  const { container, isDeclared, isInConfig, isOutdated, name, server } = facts;
+  const work = update?.work?.[name];
+  const isInUse = container?.state === "running" && server && isInConfig;
+  // The configurator finishes its canary check or its drain even if the update is killed.
+  if (isInUse && isDraining(server)) {
+    if (!server.isDrainedByRollout) return undefined;
+    if (work === "starting") return { state: "canary", reason: "it gets a part of the requests" };
+    return leaving("it gets no new visitors");
+  }
   if (!isRunning(update)) return undefined;
-  const { age, container, isDeclared, isInConfig, name, server } = facts;
   if (findNameBeforeParking(name)) {
     return { state: "stopped", reason: "it starts again if the new version fails" };
   }
   if (container?.state === "running" && !cluster?.servers) return undefined;
-  const work = update.work?.[name];
-  if (container?.state === "running" && server && isInConfig) {
+  if (isInUse && isInRotation(server)) {
     // A rollout turns off a check that the new version may fail.
-    if (isInRotation(server))
-      return work || server.status === "no check" ? { state: "serving" } : undefined;
-    if (isDraining(server)) {
-      if (!server.isDrainedByRollout) return undefined;
-      if (work === "starting") return { state: "canary", reason: "it gets a part of the requests" };
-      return leaving("it gets no new visitors");
-    }
+    return work || server.status === "no check" ? { state: "serving" } : undefined;
   }
   // Swarm does not say which task it replaces next. A task that has failed is a problem in any case.
   if (container?.task && container.state === "running") {
@@ -57,7 +57,7 @@ export function assessNodeInUpdate(
     case "removing":
       return drained;
     case "replacing":
-      if (age === "old") return drained;
+      if (isOutdated) return drained;
       return starting(container ? "it waits for its health check" : "it gets a new container");
     case "restoring":
       return starting("the update restores it");
@@ -71,7 +71,7 @@ export function assessNodeInUpdate(
     default: {
       const isAdded = !isDeclared && (container?.origin === "pulumi" || container?.isSpare);
       const isWaiting = ["created", "running"].includes(container?.state ?? "") && !server;
-      return isAdded && isWaiting && age !== "old" ? starting("it waits for its turn") : undefined;
+      return isAdded && isWaiting && !isOutdated ? starting("it waits for its turn") : undefined;
     }
   }
 }

@@ -74,8 +74,6 @@ export interface UpdateStory {
   /** The error, on one or more lines. */
   reason?: string;
   notes: string[];
-  /** The command that continues the update. */
-  command?: string;
 }
 
 /** Something that the owner should know, and the command that helps. */

@@ -59,6 +59,7 @@ export class Timeline {
   private open?: RecordedUpdate;
   /** The balancers and nodes of the previous model, by name. */
   private previous?: Map<string, LabNode>;
+  private wasUpdating = false;
   /** When each node that does not serve was added or stopped serving, by name. */
   private readonly waitingSince = new Map<string, number>();
 
@@ -107,13 +108,15 @@ export class Timeline {
    */
   recordModel(model: LabModel, now: number, findStart: (name: string) => number | undefined) {
     const { update } = model;
+    const isByUpdate = this.wasUpdating || isRunning(update);
+    this.wasUpdating = isRunning(update);
     const current = new Map([...model.balancers, ...model.nodes].map((node) => [node.name, node]));
     for (const name of new Set([...current.keys(), ...(this.previous?.keys() ?? [])])) {
       const before = this.previous?.get(name);
       const after = current.get(name);
       const text = this.recordChange(name, before, after, now, findStart(name));
       const isUnexpected = [before, after].some((node) => node?.command || node?.kind === "manual");
-      if (this.previous && text && (isUnexpected || !isRunning(update))) {
+      if (this.previous && text && (isUnexpected || !isByUpdate)) {
         this.events.set(`${now} ${name}`, { at: now, text });
       }
     }

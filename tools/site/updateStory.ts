@@ -194,7 +194,7 @@ function formatServing(nodes: LabNode[]): string {
 }
 
 export function tellUpdate(model: LabModel): UpdateStory | undefined {
-  const { balancers, nodes, stack, suspended, update } = model;
+  const { balancers, nodes, problems, suspended, update } = model;
   if (!update) return undefined;
   const { canary, endedAt, failure, state, step } = update;
   const story: UpdateStory = {
@@ -216,7 +216,9 @@ export function tellUpdate(model: LabModel): UpdateStory | undefined {
   }
   if (balancers.some((balancer) => balancer.state === "serving"))
     story.notes.push(formatServing(nodes));
-  // Unlike `up`, `start` also removes the lock of an update that was killed.
-  if (state === "interrupted") story.command = `npx scaling-lab start --stack ${stack}`;
+  // No single command is safe: `start` would deploy the current files, also after a rollback. A lock is a problem itself.
+  if (state === "interrupted" && problems.length === 0) {
+    story.notes.push("To finish it, run the same command again.");
+  }
   return story;
 }

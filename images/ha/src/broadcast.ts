@@ -18,7 +18,7 @@ const MAX_DIFF_LINES = 60;
 /** Sends one line to a watcher. */
 export type Send = (reply: WatchReply) => void;
 
-/** Sends events, views and HAProxy's counters to watchers, such as the live page. Samples only while there is one. */
+/** Sends events, views and HAProxy's counters to watchers, such as the dashboard. Samples only while there is one. */
 export class Broadcast {
   private readonly events: LabEvent[] = [];
   private lastNote = "";

@@ -1,6 +1,6 @@
 import type { ChangedParts, Member } from "../../../lib/haproxy/protocol/control";
 
-/** How long the live page shows a change. */
+/** How long the dashboard shows a change. */
 const KEPT_MS = 600_000;
 
 /** Records when each part of the balancer noticed the last change of each node. */

@@ -24,7 +24,7 @@ interface Chart {
 function formatOutages({ outages }: History): string {
   if (outages.length === 0) return "";
   const seconds = Math.ceil(outages.reduce((sum, outage) => sum + secondsOf(outage), 0));
-  return `the balancer was down for ${Math.max(seconds, 1)} s, in which no request was counted`;
+  return `the balancer was down for ${Math.max(seconds, 1)} s`;
 }
 
 const CHARTS: Chart[] = [
@@ -40,7 +40,7 @@ const CHARTS: Chart[] = [
     summarize(values, history) {
       const count = values.reduce((sum, value) => sum + value, 0);
       const outages = formatOutages(history);
-      return outages ? `${outages}; ${count} at other times` : String(count);
+      return outages ? `${outages}; ${count} while it ran` : String(count);
     },
   },
   {

@@ -26,10 +26,10 @@ export function drawList<T>(id: string, entries: T[], render: (entry: T) => Node
   byId(id).replaceChildren(...entries.map((entry) => render(entry)));
 }
 
-export const renderCommand = (command: string) =>
-  element("p.command", "Run: ", element("code", command));
-
 export const formatTime = (at: number) => new Date(at).toLocaleTimeString("en-GB");
+
+export const formatRequests = (rate: number) =>
+  `${rate.toFixed(0)} ${rate.toFixed(0) === "1" ? "request" : "requests"}/s`;
 
 export const formatErrors = (errors: number) =>
   errors === 0 ? "no errors" : `${errors.toFixed(errors < 10 ? 1 : 0)} errors/s`;

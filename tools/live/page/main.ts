@@ -1,7 +1,7 @@
 /** Draws the snapshots that /events sends. */
 import type { Advice, PageData, PageMessage, TestTraffic, TimelineEvent } from "../pageData";
 import { drawCharts } from "./charts";
-import { byId, drawList, element, formatErrors, formatTime, renderCommand, setText } from "./dom";
+import { byId, drawList, element, formatErrors, formatRequests, formatTime, setText } from "./dom";
 import { drawNodes } from "./nodes";
 import { drawUpdate } from "./update";
 
@@ -10,7 +10,7 @@ const SILENT_MS = 5000;
 const RECONNECT_AFTER_MS = 1000;
 
 const renderAdvice = ({ command, text }: Advice) =>
-  element("li", element("p", text), renderCommand(command));
+  element("li", element("p", text), element("p", "Run: ", element("code", command)));
 
 function renderEvent({ at, text, diff = [] }: TimelineEvent): HTMLElement {
   const item = element("li", element("time", formatTime(at)), ` ${text}`);
@@ -29,7 +29,7 @@ function formatTraffic({ balancers, traffic }: PageData): string {
   const speed = p95 === undefined ? "" : ` · 95 % within ${p95} ms`;
   // Each balancer of a Swarm counts only its own requests.
   const scope = balancers.length > 1 ? " on this machine" : "";
-  return `${prefix}${requests.toFixed(0)} requests/s${scope} · ${formatErrors(errors)}${speed}`;
+  return `${prefix}${formatRequests(requests)}${scope} · ${formatErrors(errors)}${speed}`;
 }
 
 function formatVisits({ lost, sent, why }: TestTraffic): string {

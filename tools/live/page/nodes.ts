@@ -1,5 +1,5 @@
 import type { PropagationStop, ShownNode, Traffic } from "../pageData";
-import { byId, drawList, element, formatErrors } from "./dom";
+import { byId, drawList, element, formatErrors, formatRequests } from "./dom";
 
 const PARTS: Record<string, string> = { cfg: "haproxy.cfg" };
 const KINDS: Record<string, string> = {
@@ -21,7 +21,7 @@ const renderStop = ({ part, says, after }: PropagationStop) =>
 function formatRate(traffic?: Traffic): string {
   if (!traffic) return "not measured";
   const { errors, requests } = traffic;
-  return errors > 0 ? formatErrors(errors) : `${requests.toFixed(0)} requests/s`;
+  return errors > 0 ? formatErrors(errors) : formatRequests(requests);
 }
 
 function renderNode(node: ShownNode, hasJourney: boolean): HTMLElement {

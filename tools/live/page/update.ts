@@ -1,5 +1,5 @@
 import type { ShownStep, UpdateStory } from "../pageData";
-import { byId, drawList, element, renderCommand, setText } from "./dom";
+import { byId, drawList, element, setText } from "./dom";
 
 /** Colour alone must not carry the status. */
 const MARKS: Record<ShownStep["status"], string> = {
@@ -26,7 +26,7 @@ function renderStep({ label, status }: ShownStep): HTMLElement {
 export function drawUpdate(story?: UpdateStory): void {
   byId("update").hidden = !story;
   if (!story) return setText("update-title", "");
-  const { at, command, explanation = "", notes, rates, reason = "", state, steps, title } = story;
+  const { at, explanation = "", notes, rates, reason = "", state, steps, title } = story;
   byId("update").className = state;
   setText("update-title", title);
   setText("update-time", at ? new Date(at).toLocaleString("en-GB") : "");
@@ -35,5 +35,4 @@ export function drawUpdate(story?: UpdateStory): void {
   drawList("rates", rates, ({ label, rate }) => element("li", `${label}: `, element("b", rate)));
   setText("reason", reason);
   drawList("notes", notes, (note) => element("p", note));
-  drawList("continue", command ? [command] : [], renderCommand);
 }

@@ -210,7 +210,7 @@ describe("a failed update", () => {
   });
 
   test.each(["SIGINT", "SIGKILL"] as const)(
-    "%s is shown as an interruption, and its command continues",
+    "%s is shown as an interruption, and the next update finishes it",
     async (signal) => {
       await changeVariable();
       const recording = await record(async () => {
@@ -221,13 +221,19 @@ describe("a failed update", () => {
         else spawnSync("kill", ["-KILL", ...listProcessTree(String(update.pid))]);
         await exited;
       });
-      const command = `npx scaling-lab start --stack ${lab.stack}`;
+      const hint =
+        signal === "SIGINT"
+          ? "run the same command again"
+          : `npx scaling-lab start --stack ${lab.stack}`;
       for (const text of [recording.frames.at(-1)!.text, recording.statuses.at(-1)!.output]) {
         expect(text).toMatch(
           /The update was interrupted in the step "(Canary check|Replace the nodes)"/,
         );
-        expect(text).toContain(command);
+        expect(text).toContain(hint);
       }
+      expect(
+        recording.frames.flatMap(({ snapshot }) => snapshot.nodes).filter(({ command }) => command),
+      ).toEqual([]);
       expect(await lab.run("start")).toMatchObject({ code: 0 });
       await eventually(async () => expect(dashboard.last.tone).toBe("good"));
     },

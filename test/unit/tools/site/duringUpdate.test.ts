@@ -136,8 +136,12 @@ test("after an interruption, the nodes that the update has removed are missing",
   expect(tellUpdate(model)).toMatchObject({
     title: 'The update was interrupted in the step "Replace the nodes".',
     notes: ["Serving now: spare1 (new version, image abc)."],
-    command: "npx scaling-lab start --stack dev",
   });
+});
+
+test("the canary check of an update that was killed is not blamed on the admin CLI", () => {
+  const report = { ...rollout, work: { spare1: "starting" as const }, deadline: 0 };
+  expect(buildModel({ s1: {}, spare1: { server: DRAINED } }, report).problems).toEqual([]);
 });
 
 test("the headline counts neither a surplus node nor a parked container", () => {
