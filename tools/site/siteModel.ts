@@ -63,8 +63,12 @@ function withoutSecondUpdate(model: LabModel): LabModel {
   const replace = <T extends { command?: string }>(item: T) =>
     startsUpdate(item) ? { ...item, command } : item;
   const wait = "An update is running, so check again when it has ended.";
+  const { update } = model;
+  // The error of an update that is still recovering can have such advice too.
+  const isEarly = isRunning(update) && STARTS_UPDATE.test(update.failure?.reason ?? "");
   return {
     ...model,
+    ...(isEarly && { update: { ...update, failure: { ...update.failure!, reason: undefined } } }),
     balancers: model.balancers.map(replace),
     nodes: model.nodes.map(replace),
     problems: model.problems.map((problem) =>

@@ -212,7 +212,7 @@ export function tellUpdate(model: LabModel): UpdateStory | undefined {
   if (!failure) return story;
 
   if (failure.kind !== "interrupted") {
-    story.reason = failure.reason ?? "The output of `pulumi up` has the cause.";
+    story.reason = failure.reason ?? "The output of the update has the cause.";
   }
   if (balancers.some((balancer) => balancer.state === "serving"))
     story.notes.push(formatServing(nodes));

@@ -4,6 +4,8 @@ import { byId, element } from "./dom";
 const SVG = "http://www.w3.org/2000/svg";
 /** In chart coordinates, one second is 1 unit wide, and the highest value is 100 units high. */
 const WIDTH = 600;
+/** A short outage has to be visible too. */
+const MIN_WIDTH = 2;
 /** A shorter step gives no meaningful rate. */
 const MIN_RATE_MS = 1000;
 const LABEL_GAP_PX = 8;
@@ -59,7 +61,7 @@ function renderChart(
 ): HTMLElement {
   const { outages, steps, until, updates } = history;
   const box = ({ from, to }: Period, height = 100) =>
-    `M${toX(from, until)} 100v${-height}h${Math.max((to - from) / 1000, 0.5)}V100z`;
+    `M${toX(to, until)} 100v${-height}h${-Math.max((to - from) / 1000, MIN_WIDTH)}V100z`;
   const points = steps.flatMap((step) => {
     const value = read(step);
     return value === undefined ? [] : { step, value };

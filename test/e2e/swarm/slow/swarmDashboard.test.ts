@@ -46,7 +46,7 @@ test("a release shows no problem, and claims neither spare nodes nor a canary ch
 });
 
 test("a change of the balancers shows no problem", async () => {
-  await swarm.lab.configure("serverTimeout", 45);
+  await swarm.lab.configure("serverTimeout", 45_000);
   expectHealthyUpdate(await record(() => swarm.lab.up()));
 });
 

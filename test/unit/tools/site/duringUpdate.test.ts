@@ -144,6 +144,16 @@ test("the canary check of an update that was killed is not blamed on the admin C
   expect(buildModel({ s1: {}, spare1: { server: DRAINED } }, report).problems).toEqual([]);
 });
 
+test("an error that advises an update is shown only once the recovery has ended", () => {
+  const reason = "s1 does not run; start it with: npx pulumi up";
+  const report = {
+    steps: ["restoring" as const],
+    failure: { kind: "failed", step: "replacing", reason } as const,
+  };
+  expect(tellUpdate(buildModel({ s1: {} }, report))!.reason).not.toContain(reason);
+  expect(tellUpdate(buildModel({ s1: {} }, { ...report, endedAt: 1 }))!.reason).toBe(reason);
+});
+
 test("the headline counts neither a surplus node nor a parked container", () => {
   const parked = { container: { state: "exited" }, server: null };
   const model = buildModel(
