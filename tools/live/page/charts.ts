@@ -46,7 +46,7 @@ const CHARTS: Chart[] = [
     },
   },
   {
-    name: "Response time",
+    name: "Response time of the nodes",
     read: ({ p95 }) => p95,
     withoutValues: "no responses",
     summarize: (values) => `in the slowest 5 s, 95 % within ${Math.max(...values)} ms`,
