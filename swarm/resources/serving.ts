@@ -4,6 +4,7 @@ import { callConfigurator } from "../../lib/haproxy/client";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { isServing } from "../../lib/haproxy/serverStatus";
+import { BALANCER_NAME } from "../../lib/plan/topology";
 import { diffParts, diffReplacedNodes, listReplaced } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { formatOutcome } from "../../resources/outcome";
@@ -69,8 +70,10 @@ export const swarmServing: ResourceType<ServingInputs> = {
       });
       return;
     }
-    void progress?.enter("finishing");
-    await awaitNodes(Object.keys(runs), news, context, last && last.balancerRun !== balancerRun);
+    const hasNewBalancers = last && last.balancerRun !== balancerRun;
+    if (hasNewBalancers) void progress?.enter("balancer", { [BALANCER_NAME]: "replacing" });
+    else void progress?.enter("finishing");
+    await awaitNodes(Object.keys(runs), news, context, hasNewBalancers);
     const container = await findLocalTaskContainer(news.balancer).catch(ignoreEngineError);
     if (container && __proxy) await reportRedirectedChecks(container, __proxy.settings, context);
     const before = last && { nodes: last.runs, balancer: last.balancerRun, text: last.text };

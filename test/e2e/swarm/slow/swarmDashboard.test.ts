@@ -47,7 +47,9 @@ test("a release shows no problem, and claims neither spare nodes nor a canary ch
 
 test("a change of the balancers shows no problem", async () => {
   await swarm.lab.configure("serverTimeout", 45_000);
-  expectHealthyUpdate(await record(() => swarm.lab.up()));
+  const recording = await record(() => swarm.lab.up());
+  expectHealthyUpdate(recording);
+  expect(listSteps(recording)).toContain("Change the balancer");
 });
 
 test("a release that crashes is shown as rejected, with its log and the version that serves", async () => {
