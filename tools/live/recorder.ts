@@ -44,6 +44,7 @@ export class Recorder {
   /** The samples of the last `RATE_OVER_MS`. */
   private samples: Sample[] = [];
   private lastReplyAt = Date.now();
+  private disconnectedAt = 0;
   private readonly history = new TrafficHistory();
   private readonly timeline = new Timeline();
   /** Whether HAProxy sends requests to each server, and since when, by name. */
@@ -88,6 +89,7 @@ export class Recorder {
     this.lastReplyAt = 0;
     this.samples = [];
     this.served.clear();
+    this.disconnectedAt = Date.now();
     this.history.interrupt();
   }
 
@@ -126,7 +128,9 @@ export class Recorder {
       journey: hasJourneys ? this.trace(node, findStart(node.name), now) : [],
     }));
     const traffic = isMeasured ? this.measure(compareSamples) : undefined;
-    const isStale = update?.state === "done" && update.endedAt! < now - HISTORY_MS;
+    // A success says nothing about a later problem.
+    const isStale =
+      update?.state === "done" && (model.problems.length > 0 || update.endedAt! < now - HISTORY_MS);
     const { events, updates } = this.timeline.read(now);
     return {
       ...model,
@@ -141,7 +145,9 @@ export class Recorder {
     };
   }
 
-  private trace({ details, name }: LabNode, container: number | undefined, now: number) {
+  private trace({ details, name }: LabNode, changedAt: number | undefined, now: number) {
+    // What a restarted balancer notices is no consequence of what the container did before.
+    const container = changedAt && changedAt > this.disconnectedAt ? changedAt : undefined;
     const times = { ...this.views?.changed?.[name], container, HAProxy: this.served.get(name)?.at };
     return tracePropagation(details, times, now - HISTORY_MS);
   }

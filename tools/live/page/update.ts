@@ -29,7 +29,7 @@ export function drawUpdate(story?: UpdateStory): void {
   const { at, explanation = "", notes, rates, reason = "", state, steps, title } = story;
   byId("update").className = state;
   setText("update-title", title);
-  setText("update-time", at ? new Date(at).toLocaleString("en-GB") : "");
+  setText("update-time", at ? new Date(at).toLocaleString() : "");
   drawList("steps", steps, renderStep);
   setText("explanation", explanation);
   drawList("rates", rates, ({ label, rate }) => element("li", `${label}: `, element("b", rate)));

@@ -265,6 +265,24 @@ describe("the verdict of up", () => {
     expect(await lab.up()).not.toContain("warning");
   });
 
+  test("an added node that serves between its crashes fails up with its own error", async () => {
+    // Only s4 crashes: at once in its first run, and a few seconds into each later one.
+    const crash = `
+      if [ "$(own-name)" = s4 ]; then
+        (if [ -e /tmp/ran ]; then sleep 6; fi; touch /tmp/ran; echo "Error: out of luck"; sleep 0.2; s6-svscanctl -t /etc/s6) &
+      fi\n`;
+    const undo = lab.edit("images/webapp/rootfs/etc/s6/app/run", /\n/, crash);
+    await lab.up();
+    await lab.configure("nodeCount", 4);
+    const { code, output } = await tryUp();
+    expect(output).toMatch(
+      /error: s4 is failing: it keeps crashing; its log says: Error: out of luck/,
+    );
+    expect(code).not.toBe(0);
+    undo();
+    await lab.scale(3);
+  });
+
   test("the problem of a container that the update has not created is a warning, also without changes", async () => {
     await lab.shell(`docker exec ${lab.stack}-ha s6-svc -d /etc/s6/serf`);
     await dashboard.awaitText("#problems", "The gossip agent of ha does not respond.");
