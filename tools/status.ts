@@ -5,7 +5,6 @@ import type { LabNode } from "../lib/status/nodes";
 import { receivesRequests } from "../lib/status/nodeState";
 import { isRunning } from "../lib/status/update";
 import { compareNames } from "../lib/text/compareNames";
-import { formatList } from "../lib/text/formatList";
 import { command, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
@@ -40,7 +39,7 @@ function formatWaiting({ balancers, nodes }: LabModel): string[] {
     const text = reason ? `${state}, because ${reason}` : state;
     names.set(text, [...(names.get(text) ?? []), name]);
   }
-  return [...names].map(([text, nodes]) => `${formatList(nodes)}: ${text}.`);
+  return [...names].map(([text, nodes]) => `${nodes.join(", ")}: ${text}.`);
 }
 
 /** What to do about the nodes of {@link formatWaiting}. Without a report, only the user knows whether an update runs. */
@@ -86,7 +85,8 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
     ]),
   );
   const count = `${formatHeadline(model)}.`;
-  const waiting = formatWaiting(model);
+  // The step of an update explains the states in the table.
+  const waiting = isRunning(model.update) && model.update.step ? [] : formatWaiting(model);
   const lines = [
     `Site of stack ${stack.name}`,
     "",
@@ -101,7 +101,7 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   }
   lines.push(...formatUpdate(model));
   const isBusy = isUpdateRunning(model);
-  const isHealthy = problems.length === 0 && waiting.length === 0 && !model.suspended;
+  const isHealthy = isReady(model) && waiting.length === 0 && !model.suspended;
   lines.push("", isHealthy ? styleText("green", `No problems. ${count}`) : count, ...waiting);
   if (waiting.length > 0 && !isBusy && model.update?.state !== "interrupted") {
     lines.push(formatWaitingHint(model));

@@ -123,7 +123,7 @@ test("during an update, status names its step and advises no second one", async 
     report,
   );
   expect(output).toContain(
-    "An update is running: checking the site.\n\n1 of 2 nodes serve.\ns2: starting",
+    "An update is running: checking the site.\n\nNo problems. 1 of 2 nodes serve.",
   );
   expect(output).not.toMatch(/pulumi up|Run:/);
   expect(code).toBe(0);
