@@ -75,7 +75,7 @@ const warnUnexamined =
 /** @returns undefined if there is no balancer, as in `pulumi destroy --run-program` */
 async function readSite(
   balancer: string,
-  { created, healthyAt }: SiteCheck,
+  { healthyAt }: SiteCheck,
   { urn }: Context,
 ): Promise<Reading | undefined> {
   const docker = connectDocker();
@@ -98,7 +98,7 @@ async function readSite(
     ({ role }) => role === "balancer" || role === "backend",
   );
   const containers = nameAsMembers(members, cluster);
-  const site = await diagnose({ stack, cluster, containers, healthyAt }, created);
+  const site = await diagnose({ stack, cluster, containers, healthyAt });
   return { site, problems: listProblems(site, assessNodes(site)) };
 }
 

@@ -9,9 +9,10 @@ export function defineProgress(
   findLocalTask: (service: string) => Promise<string | undefined>,
 ): Record<string, ProviderFunction<ProgressRequest>> {
   return {
-    async [PROGRESS.begin]({ balancer, isOnSwarm }, context) {
+    async [PROGRESS.begin](request, context) {
+      const { balancer, isOnSwarm } = request;
       const findBalancer = async () => (isOnSwarm ? findLocalTask(balancer) : balancer);
-      UpdateProgress.begin(balancer, findBalancer, context);
+      UpdateProgress.begin(request, findBalancer, context);
     },
 
     async [PROGRESS.complete]({ balancer, isOnSwarm }, context) {

@@ -133,6 +133,8 @@ export interface ProgressRequest {
   /** Name of the balancer's container, or on a Swarm of its service. */
   balancer: string;
   isOnSwarm?: boolean;
+  /** Name of the site's component in your Pulumi program. */
+  site?: string;
 }
 
 /** Ends the result of a step whose canary check has passed with a warning of errors, so that the verdict can say so. */

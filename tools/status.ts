@@ -126,7 +126,7 @@ function formatJson({ update, ...model }: LabModel): string {
 export default command({
   about: "Shows the nodes, and each problem with the command that helps.",
   details:
-    "Exit codes: 0 the site serves, also during an update; 1 there are problems, or it is still starting; 3 the site could not be read.",
+    "Exit codes: 0 no problems, also during an update; 1 there are problems, or the site is still starting; 3 the site could not be read.",
   supports: EVERY_KIND,
   touches: [],
   options: {

@@ -8,6 +8,7 @@ import { reportedElsewhere } from "../../lib/engine/errors";
 import type { Context } from "../../lib/provider/resourceType";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { formatList } from "../../lib/text/formatList";
+import { progressOfResource } from "../../rollout/resources/progress";
 import { hasSameSettings } from "../compose/changes";
 import { listReplicas } from "../compose/containers";
 import { listChangedCopies } from "../compose/copiedFiles";
@@ -80,7 +81,7 @@ export class WorkerUpdate {
   }
 
   /** Stops those of the workers that get a new image together with their nodes. Their tasks queue up. */
-  async stopDependents({ log, signal }: Context): Promise<void> {
+  async stopDependents({ log, signal, urn }: Context): Promise<void> {
     const { before, folder, next } = this;
     const { model, roles } = next;
     const getsNewImage = async (name: string, containers: Containers) => {
@@ -97,6 +98,7 @@ export class WorkerUpdate {
     }
     if (this.stopped.length === 0) return;
     log("info", `stops ${formatList(this.stopped)} until the nodes have the new version`, true);
+    progressOfResource(urn)?.suspend(this.stopped);
     await runCompose({ project: model.name, folder, signal }, "stop", ...this.stopped);
   }
 

@@ -76,7 +76,7 @@ async function serve(
   setMaxListeners(0, cancellation.signal);
   const calls = new Set<Promise<unknown>>();
   const exitHandlers = new Set<() => Promise<unknown>>();
-  const failureHandlers = new Set<(error: Error) => Promise<string[]>>();
+  const failureHandlers = new Set<(failedUrn: string) => Promise<string[]>>();
   const onFailure: Context["onFailure"] = (recover) => {
     failureHandlers.add(recover);
     return () => {
@@ -157,7 +157,7 @@ async function serve(
       const lines = [(error as Error).message];
       for (const recover of failureHandlers) {
         failureHandlers.delete(recover);
-        lines.push(...(await recover(error as Error)));
+        lines.push(...(await recover(call.urn)));
       }
       (error as Error).message = formatMessage(lines.join("\n"));
       throw error;

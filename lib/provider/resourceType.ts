@@ -52,7 +52,7 @@ export interface Context {
    *
    * @returns a function that unregisters it
    */
-  onFailure: (recover: (error: Error) => Promise<string[]>) => () => void;
+  onFailure: (recover: (failedUrn: string) => Promise<string[]>) => () => void;
 }
 
 /** Options for lib/engine/lifecycle.ts that show a failed hook as a warning of the resource. */

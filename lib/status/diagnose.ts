@@ -4,26 +4,23 @@ import { ignoreEngineError } from "../engine/errors";
 import { readLastLines, readLastLoggedError } from "../engine/logs";
 import type { LabContainer } from "./containers";
 import { assessNodes, listUnexplained, type ObservedSite } from "./nodes";
+import { isJustStarted } from "./nodeState";
 import { listUnresponsiveAgents } from "./problems";
 
 /** How Serf says why its agent does not start. */
 const AGENT_ERROR = /^==> (.*(error|fail|invalid).*)/i;
 
-/**
- * Adds the restarts and the logged errors of the containers that look faulty.
- *
- * @param watched names of further containers whose restarts are read
- */
-export async function diagnose(site: ObservedSite, watched: string[] = []): Promise<ObservedSite> {
+/** Adds the restarts and the logged errors of the containers that look faulty. */
+export async function diagnose(site: ObservedSite): Promise<ObservedSite> {
   const { balancers, nodes } = assessNodes(site);
   // Between two crashes, Docker lists a node like one that has only just been started.
   const suspects = [...balancers, ...nodes]
     .filter(({ state }) => state === "starting" || state === "failing")
     .map(({ name }) => name);
+  const isSuspect = (container: LabContainer) =>
+    suspects.includes(container.name) || (site.healthyAt !== undefined && isJustStarted(container));
   const containers = site.containers.map(async (container) =>
-    !container.task && [...suspects, ...watched].includes(container.name)
-      ? addRestarts(container)
-      : container,
+    !container.task && isSuspect(container) ? addRestarts(container) : container,
   );
   const inspected = { ...site, containers: await Promise.all(containers) };
   const [lastErrors, agentErrors] = await Promise.all([

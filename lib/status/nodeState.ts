@@ -10,7 +10,7 @@ import {
   isUp,
   type ServerStatus,
 } from "../haproxy/serverStatus";
-import type { SiteUpdate } from "./update";
+import { isRunning, type SiteUpdate } from "./update";
 
 export type NodeServingState =
   /** The node receives requests. */
@@ -84,13 +84,17 @@ const referToLog = (container: LabContainer) => ({
 export const isJustStarted = ({ status = "" }: LabContainer) =>
   /^Up (Less than a|\d) second/.test(status);
 
+/** Whether a container exited at least 10 s ago. Whoever replaces a container removes the old one at once. */
+export const isLongStopped = ({ state, status = "" }: Pick<LabContainer, "state" | "status">) =>
+  state === "exited" && !/\) (Less than a|\d) second/.test(status);
+
 /** What is known about the site as a whole. */
 export interface SiteFacts {
   stack: string;
   /** Undefined if the balancer does not respond. */
   cluster?: ClusterView;
   update?: SiteUpdate;
-  /** When an update saw all nodes pass their health check, on the engine's clock. Only that update knows it. */
+  /** From this time on, a further crash counts even if the container serves again. Only an update judges so strictly. */
   healthyAt?: number;
 }
 
@@ -98,7 +102,9 @@ const hasCrashedRepeatedly = ({ restartCount = 0 }: LabContainer) => restartCoun
 
 /** A container that serves right now keeps crashing too if it has done so again since its health check. */
 const hasCrashedAgain = (container: LabContainer, { healthyAt = Infinity }: SiteFacts) =>
-  hasCrashedRepeatedly(container) && (container.exitedAt ?? 0) > healthyAt;
+  hasCrashedRepeatedly(container) &&
+  isJustStarted(container) &&
+  (container.exitedAt ?? 0) > healthyAt;
 
 const judgeCrashing = (container: LabContainer): Diagnosis => ({
   state: "failing",
@@ -108,7 +114,11 @@ const judgeCrashing = (container: LabContainer): Diagnosis => ({
 });
 
 export function assessBalancer(container: LabContainer, site: SiteFacts): Diagnosis {
-  const { cluster, stack } = site;
+  const { cluster, stack, update } = site;
+  // The site is down, and `up` would have to wait for the update that runs.
+  if (container.state === "exited" && isRunning(update)) {
+    return { state: "stopped", command: `docker start ${container.containerName}` };
+  }
   if (container.state !== "running") return judgeStopped(container, stack);
   if (container.isElsewhere) return { state: "running" };
   if (hasCrashedAgain(container, site)) return judgeCrashing(container);

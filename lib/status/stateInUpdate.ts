@@ -6,7 +6,7 @@ import { findNameBeforeParking } from "../engine/containerName";
 import { isDraining, isInRotation } from "../haproxy/serverStatus";
 import { BALANCER_NAME } from "../plan/topology";
 import type { LabContainer } from "./containers";
-import type { NodeAssessment, NodeFacts, SiteFacts } from "./nodeState";
+import { isLongStopped, type NodeAssessment, type NodeFacts, type SiteFacts } from "./nodeState";
 import { isRunning } from "./update";
 
 const starting = (reason: string): NodeAssessment => ({ state: "starting", reason });
@@ -23,7 +23,9 @@ export function assessBalancerInUpdate(
   if (update.work?.[BALANCER_NAME]) return starting("the update replaces it");
   // The report is gone with the old container. On a Swarm, no report names the balancer.
   const isUnknown = update.step === undefined || container?.task !== undefined;
-  return isUnknown ? starting("the update may be replacing it") : undefined;
+  return isUnknown && !(container && isLongStopped(container))
+    ? starting("the update may be replacing it")
+    : undefined;
 }
 
 export function assessNodeInUpdate(

@@ -1,7 +1,7 @@
 /** Decides from the balancer's report whether an update runs, or how the last one has ended. Pure functions. */
 import type { UpdateFailure, UpdateReport, UpdateStep } from "../haproxy/protocol/update";
 
-export interface SiteUpdate extends Omit<Partial<UpdateReport>, "deadline" | "sender"> {
+export interface SiteUpdate extends Partial<UpdateReport> {
   /** An update with a `failure` is `running` until it has recovered. */
   state: "running" | "done" | UpdateFailure["kind"];
   /** The current step, or the last one. Absent if only the stack's lock shows that an update runs. */
@@ -23,9 +23,9 @@ export function assessUpdate(
 ): SiteUpdate | undefined {
   const withUnknownStep = isLocked ? ({ state: "running" } as const) : undefined;
   if (!report) return withUnknownStep;
-  const { canary, deadline, endedAt, failure, outdated, rollout, startedAt, steps, work } = report;
+  const { deadline, endedAt, failure, steps } = report;
   const step = steps.at(-1)!;
-  const known = { step, startedAt, endedAt, steps, rollout, outdated, work, canary, failure };
+  const known = { ...report, step };
   if (endedAt !== undefined) return { state: failure?.kind ?? "done", ...known };
   if (!isSenderDead && Date.now() <= deadline) return { state: "running", ...known };
   const interruption = { kind: "interrupted", step } as const;

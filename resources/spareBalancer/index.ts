@@ -124,6 +124,7 @@ async function checkChange(
   }
   const replaced = listReplaced(last?.__config.nodes ?? {}, nodes).sort(compareNames);
   if (replaced.length > 0) lines.push(`${formatList(replaced)} already got the new version.`);
+  progressOf(name!)?.fail("failed", lines[0]);
   throw new Error(lines.join("\n"));
 }
 

@@ -7,20 +7,31 @@ import type {
   UpdateReport,
   UpdateStep,
 } from "../../lib/haproxy/protocol/update";
+import { parseUrn } from "../../lib/provider/protocol";
 import type { Context } from "../../lib/provider/resourceType";
+import type { ProgressRequest } from "../inputs";
 
 /** Builds and jobs have no time limit, so this is a guess. */
 const UNLIMITED_STEP_S = 1800;
 /** A balancer that hangs must not hold up the update. */
 const SEND_TIMEOUT_MS = 3000;
-const MAX_REASON_LINES = 14;
-const MAX_REASON_LENGTH = 2000;
 
 /** By the name of the balancer. Pulumi starts a new provider for each update. */
 const updates = new Map<string, UpdateProgress>();
 
 /** @returns undefined if the program does not run, as in `pulumi destroy` */
 export const progressOf = (balancer: string) => updates.get(balancer);
+
+/** The progress of the site to which a resource belongs. `shop-api-s1` belongs to `shop-api`, if there is one. */
+export function progressOfResource(urn: string): UpdateProgress | undefined {
+  const owners = [...updates.values()].filter(
+    ({ site }) => site === undefined || parseUrn(urn).name.startsWith(`${site}-`),
+  );
+  return owners.sort((a, b) => (b.site?.length ?? 0) - (a.site?.length ?? 0))[0];
+}
+
+/** The lines after the first can quote a log. Pulumi masks the secrets in it only in its own output. */
+export const withoutLog = (message: string) => message.split("\n")[0];
 
 /** The balancer may be missing, stopped, busy or older. Whatever else is wrong with it, the update itself reports. */
 const ignoreLostReport = (): undefined => undefined;
@@ -43,22 +54,26 @@ export class UpdateProgress {
   /** Whether Pulumi has got as far as haproxy.cfg. It tells no provider that another one has failed. */
   isComplete = false;
   /** The nodes that are no longer declared. */
-  private surplus: string[] = [];
+  readonly surplus: string[] = [];
   private delivered?: UpdateReport;
   private queue: Promise<void> = Promise.resolve();
 
-  private constructor(private readonly findBalancer: () => Promise<string | undefined>) {}
+  private constructor(
+    readonly site: string | undefined,
+    private readonly findBalancer: () => Promise<string | undefined>,
+  ) {}
 
   /** @param findBalancer returns the name or id of the container that gets the reports */
   static begin(
-    balancer: string,
+    { balancer, site }: ProgressRequest,
     findBalancer: () => Promise<string | undefined>,
     { onExit, onFailure, signal }: Context,
   ): void {
-    const progress = new UpdateProgress(findBalancer);
+    const progress = new UpdateProgress(site, findBalancer);
     updates.set(balancer, progress);
-    onFailure(async ({ message }) => {
-      progress.fail(signal.aborted ? "interrupted" : "failed", message);
+    onFailure(async (urn) => {
+      if (progressOfResource(urn) === progress)
+        progress.fail(signal.aborted ? "interrupted" : "failed");
       return [];
     });
     onExit(() => progress.end());
@@ -90,6 +105,12 @@ export class UpdateProgress {
     return this.enter("removing");
   }
 
+  /** Reports the services that stay stopped during the rollout. */
+  suspend(services: string[]): void {
+    this.report = { ...this.report, suspended: [...(this.report.suspended ?? []), ...services] };
+    void this.send();
+  }
+
   hasRollout(service: string): boolean {
     return service in this.report.outdated;
   }
@@ -104,10 +125,13 @@ export class UpdateProgress {
     };
   }
 
-  /** Only the first failure counts, because the others follow from it. */
-  fail(kind: UpdateFailure["kind"], message?: string): void {
+  /**
+   * Only the first failure counts, because the others follow from it.
+   *
+   * @param reason must not quote a log or the output of another program, which can contain secrets
+   */
+  fail(kind: UpdateFailure["kind"], reason?: string): void {
     if (this.report.failure) return;
-    const reason = message?.split("\n", MAX_REASON_LINES).join("\n").slice(0, MAX_REASON_LENGTH);
     this.report = { ...this.report, failure: { kind, step: this.report.steps.at(-1)!, reason } };
     void this.send();
   }

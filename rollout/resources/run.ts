@@ -1,4 +1,5 @@
 /** Follows the table of machine.ts. */
+import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import { isFaultOfNodes, reportFailure } from "./failure";
 import {
   isExclusiveMigration,
@@ -13,7 +14,8 @@ import {
   type PulumiPhase,
 } from "./machine";
 import { PHASES } from "./phases";
-import { namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
+import { withoutLog } from "./progress";
+import { CanaryFailure, namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
 
 /** Returns tools whose waits end when the signal aborts. */
 export type Connect = (signal: AbortSignal) => RolloutTools;
@@ -61,8 +63,8 @@ async function runPhases(
         details.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
       } else {
         failure = { phase, error: error as Error, isInterruption: phaseSignal.aborted };
-        announceFailure(rollout, connect, failure);
         details.push(...(await saveLogsIfRejected(rollout, connect, failure)));
+        announceFailure(rollout, connect, failure, details);
       }
     }
     phase = nextPhase(rollout.stage, phase, outcome);
@@ -104,10 +106,19 @@ function isRejection({ stage }: StageState, failure: Failure): boolean {
 }
 
 /** The recovery can take long, so the dashboard learns its cause first. */
-function announceFailure(rollout: StageState, connect: Connect, failure: Failure): void {
+function announceFailure(
+  rollout: StageState,
+  connect: Connect,
+  failure: Failure,
+  details: string[] = [],
+): void {
   const otherKind = failure.isInterruption ? "interrupted" : "failed";
   const kind = isRejection(rollout, failure) ? "rejected" : otherKind;
-  connect(UNCANCELLABLE).reportFailure(kind, failure.error.message);
+  const { error } = failure;
+  // The words of the engine or of Compose can contain a secret. The lines of a canary check are the balancer's own.
+  const cause = error instanceof CanaryFailure ? error.message : withoutLog(error.message);
+  const lines = [...(error instanceof NodeFailure ? [cause] : []), ...details];
+  connect(UNCANCELLABLE).reportFailure(kind, lines.join("\n") || undefined);
 }
 
 /** Runs before the recovery removes the containers of the new version. @returns a line for the error message */

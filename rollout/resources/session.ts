@@ -2,7 +2,9 @@
 import { toShortContainerId } from "../../lib/engine/containerName";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context } from "../../lib/provider/resourceType";
+import { nameArguments } from "../../lib/settings/siteArguments";
 import type { HealthCheck } from "../../lib/settings/version";
+import { findSiteType } from "../../lib/state/userResources";
 import { containerNameOf, type StepProperties } from "../inputs";
 import { BalancerCannotStart, startBalancer } from "./balancer";
 import { connectContainers, listNodeIds, listSpares, type Surge } from "./containers";
@@ -65,7 +67,11 @@ export class Session {
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
       showHeadline: context.showHeadline,
       reportPhase: (phase, state) => this.reportPhase(phase, state),
-      reportFailure: (kind, message) => progressOf(step.balancer)?.fail(kind, message),
+      reportFailure(kind, reason) {
+        const siteType = findSiteType(context.urn);
+        const text = reason && siteType ? nameArguments(reason, siteType) : reason;
+        progressOf(step.balancer)?.fail(kind, text);
+      },
     };
   };
 

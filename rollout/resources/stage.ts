@@ -199,7 +199,7 @@ export interface RolloutTools {
   showHeadline: (text: string) => void;
   /** Tells `status` and the dashboard; see progress.ts. */
   reportPhase: (phase: Phase, state: StageState) => Promise<void>;
-  reportFailure: (kind: UpdateFailure["kind"], message: string) => void;
+  reportFailure: (kind: UpdateFailure["kind"], reason?: string) => void;
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */

@@ -11,7 +11,7 @@ import { formatOutcome } from "../../resources/outcome";
 import { reportRedirectedChecks } from "../../resources/redirectedChecks";
 import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
 import type { WatchTargets } from "../../rollout/resources/health/watch";
-import { progressOf } from "../../rollout/resources/progress";
+import { progressOf, withoutLog } from "../../rollout/resources/progress";
 import { findLocalTaskContainer, readServices } from "../tasks";
 import { explainFailure, NodeWatcher } from "./failure";
 import { rollBackService } from "./service";
@@ -63,7 +63,10 @@ export const swarmServing: ResourceType<ServingInputs> = {
       const replaced = listReplaced(last?.runs ?? {}, runs);
       if (replaced.length > 0) void progress?.enter("replacing");
       await awaitNodes(replaced, news, context).catch(async (error: Error) => {
-        progress?.fail(context.signal.aborted ? "interrupted" : "rejected", error.message);
+        progress?.fail(
+          context.signal.aborted ? "interrupted" : "rejected",
+          withoutLog(error.message),
+        );
         void progress?.enter("restoring");
         error.message = [error.message, ...(await undoRelease(news, context))].join("\n");
         throw error;

@@ -3,6 +3,7 @@ import { formatStoppedHint } from "../../lib/engine/containerState";
 import { ProgramFailed, ignoreEngineError, ignoreErrors } from "../../lib/engine/errors";
 import { Interruption } from "../../lib/engine/spawnAsync";
 import type { LabContainer } from "../../lib/status/containers";
+import { isLongStopped } from "../../lib/status/nodeState";
 import { inspectLab, type SiteInventory } from "./inventory";
 import { refuseUnrecordedSite } from "../stack/lostState";
 import { isUpdating } from "../stack/lock";
@@ -53,7 +54,11 @@ export function requireBalancer({ containers, isLocked, stack }: SiteInventory):
     ({ id, state }) => id !== "" && ["running", "starting"].includes(state),
   );
   if (running) return running;
-  if (isLocked) throw new Error(`the balancer of stack ${stack} does not run; ${WAIT}`);
+  if (isLocked) {
+    const stopped = local.find(isLongStopped);
+    const hint = stopped ? `start it with: docker start ${stopped.containerName}` : WAIT;
+    throw new Error(`the balancer of stack ${stack} does not run; ${hint}`);
+  }
   if (balancers.length === 0) {
     const hint = `npx pulumi up --refresh --stack ${stack}`;
     throw new Error(`the balancer of stack ${stack} is gone; recreate it with: ${hint}`);

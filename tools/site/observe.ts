@@ -143,7 +143,9 @@ async function buildModel(
   const isSenderDead = report && isDead(report.sender);
   const update = assessUpdate(report, { isLocked: lab.isLocked, isSenderDead });
   const containers = nameAsMembers(lab.containers, cluster);
-  const site = await diagnose({ stack: lab.stack, containers, cluster, update });
+  // The cause of a failed update can be a node that serves between its crashes.
+  const healthyAt = update?.state === "failed" ? update.startedAt : undefined;
+  const site = await diagnose({ stack: lab.stack, containers, cluster, update, healthyAt });
   const services = (lab.services ?? []).map(async (service) => ({
     ...service,
     crash: await findCrashSince(service.id, service.status, lab.checkedAt),

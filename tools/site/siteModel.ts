@@ -4,7 +4,7 @@ import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState"
 import { RELAY_NAME } from "../../lib/plan/topology";
 import type { LabContainer } from "../../lib/status/containers";
 import { assessNodes, type Nodes, type ObservedSite } from "../../lib/status/nodes";
-import { commandToRepair } from "../../lib/status/nodeState";
+import { commandToRepair, isLongStopped } from "../../lib/status/nodeState";
 import { listProblems, type Problem } from "../../lib/status/problems";
 import { isRunning, type SiteUpdate } from "../../lib/status/update";
 import { commandToRetry, formatRefused } from "./imageMarks";
@@ -37,6 +37,7 @@ export function buildSiteModel(site: Observation): LabModel {
     ...(site.wasInterrupted ? [reportInterruption(stack)] : []),
     ...(shown.balancers.length > 0 ? listProblems(site, shown) : [reportNoBalancer(stack)]),
     ...listOtherProblems(site),
+    ...listStopped(site),
     ...(isRunning(update) ? [] : listUnfinished(site)),
   ];
   const suspended = isRunning(update) ? listSuspended(site) : [];
@@ -114,25 +115,33 @@ const listStoppedServices = ({ services = [], stopped = [] }: Observation) =>
 const listMissingServices = ({ services = [], stopped = [] }: Observation) =>
   stopped.filter((name) => !services.some((service) => service.name === name));
 
-function listSuspended(site: Observation): string[] {
-  const { collector, relays } = site;
-  const helpers = [collector ?? [], relays].flat().filter(isStopped);
-  const names = [...listStoppedServices(site), ...helpers].map(({ name }) => name);
-  return [...new Set([...names, ...listMissingServices(site)])];
-}
-
 const isStopped = ({ state }: LabContainer) => STOPPED_STATES.includes(state);
 
-/** The problems that are normal while an update runs. */
-function listUnfinished(site: Observation): Problem[] {
-  const { collector, halfRelease, leftJobs = [], relays, secondCopies = [], stack } = site;
+/** Whether a running update can be the reason why a container beside the nodes does not run. */
+const isSuspended = (
+  container: Pick<LabContainer, "name" | "state" | "status">,
+  { update }: Observation,
+) =>
+  isRunning(update) &&
+  container.state !== "paused" &&
+  (!isLongStopped(container) || Boolean(update.suspended?.includes(container.name)));
+
+function listSuspended(site: Observation): string[] {
+  const helpers = [site.collector ?? [], site.relays].flat().filter(isStopped);
+  const suspended = [...listStoppedServices(site), ...helpers].filter((container) =>
+    isSuspended(container, site),
+  );
+  return [...new Set([...suspended.map(({ name }) => name), ...listMissingServices(site)])];
+}
+
+/** The containers beside the nodes that have stopped. */
+function listStopped(site: Observation): Problem[] {
+  const { collector, relays, stack } = site;
   const problems: Problem[] = [];
-  const report = (text: string, command = commandToRepair(stack)) =>
-    problems.push({ text, command });
   const reportIfStopped = (container: LabContainer, title: string, effect: string) => {
-    if (!isStopped(container)) return;
-    const start = commandToStart(container.containerName, container.state, stack);
-    report(`The ${title} is ${container.state}. ${effect}.`, start);
+    if (!isStopped(container) || isSuspended(container, site)) return;
+    const command = commandToStart(container.containerName, container.state, stack);
+    problems.push({ text: `The ${title} is ${container.state}. ${effect}.`, command });
   };
   if (collector)
     reportIfStopped(collector, "log collector", "The other containers keep their lines");
@@ -141,10 +150,21 @@ function listUnfinished(site: Observation): Problem[] {
     const effect = `The other services cannot call ${service || "the application"}`;
     reportIfStopped(relay, service ? `relay of ${service}` : "relay", effect);
   }
-  for (const name of listMissingServices(site)) report(`${name} has no container.`);
-  for (const { containerName, name, status } of listStoppedServices(site)) {
-    report(`${name} is unhealthy: ${status}.`, commandToInspect(containerName, stack));
+  for (const service of listStoppedServices(site)) {
+    if (isSuspended(service, site)) continue;
+    const command = commandToInspect(service.containerName, stack);
+    problems.push({ text: `${service.name} is unhealthy: ${service.status}.`, command });
   }
+  return problems;
+}
+
+/** The problems that are normal while an update runs. */
+function listUnfinished(site: Observation): Problem[] {
+  const { halfRelease, leftJobs = [], secondCopies = [], stack } = site;
+  const problems: Problem[] = [];
+  const report = (text: string, command = commandToRepair(stack)) =>
+    problems.push({ text, command });
+  for (const name of listMissingServices(site)) report(`${name} has no container.`);
   for (const { containerName, name } of secondCopies) {
     // During a switch, this container still serves. The update stops it only once the nodes have taken over.
     const text = `Docker Compose runs ${containerName} beside the nodes of ${name}, without the balancer's rules. The next update stops it.`;

@@ -39,7 +39,7 @@ export function formatHeadline(model: LabModel): string {
   const { balancers, nodes, update } = model;
   if (!lacksBalancer(model)) return formatCount(nodes);
   if (isRunning(update) && balancers.some(({ state }) => state === "starting")) {
-    return "The balancer is starting";
+    return `The balancer ${update.step ? "is" : "may be"} starting`;
   }
   if (!isOutage(model)) return "The balancer does not respond";
   const hasOthers = balancers.some(({ state }) => state === "running");

@@ -28,7 +28,7 @@ export interface UpdateFailure {
   /** `rejected`: the new version has failed a check before it replaced a node. */
   kind: "rejected" | "failed" | "interrupted";
   step: UpdateStep;
-  /** Absent if the error was not that of a `lab:` resource. */
+  /** Absent if the error could contain a secret, or was not that of a `lab:` resource. */
   reason?: string;
 }
 
@@ -58,6 +58,8 @@ export interface UpdateReport {
   steps: UpdateStep[];
   /** The containers that the current step works on, by their names in the site. */
   work: Record<string, NodeWork>;
+  /** The services of a compose file that stay stopped until the nodes have the new version. */
+  suspended?: string[];
   /** The latest rollout. The service is the suffix of its nodes' names; see nodeName.ts. */
   rollout?: { service: string; order?: "start-first" | "stop-first" };
   /** For each service with a rollout: the ids of the containers that have the old version. */

@@ -196,7 +196,7 @@ export function expectHealthyUpdate(recording: Recording): void {
   // While the balancer is replaced, the site does not serve, and the exit code says so.
   const isFine = ({ code, output }: Outcome) =>
     !output.includes(" Run:") &&
-    (code === 0 || (code === 1 && output.includes("The balancer is starting")));
+    (code === 0 || (code === 1 && /The balancer (is|may be) starting/.test(output)));
   expect(statuses.filter((status) => !isFine(status))).toEqual([]);
   expect(statuses.at(-1)!.output).toContain("No problems.");
   expectNoSecondUpdate(recording);

@@ -1,8 +1,8 @@
 /** `up`, `status` and the dashboard during updates of the lab. ../live.cases.ts has the page without an update. */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { sendDuring } from "../../../../tools/live/load";
 import { LabCheckout } from "../../../support/lab/checkout";
 import {
@@ -169,7 +169,14 @@ describe("a failed update", () => {
 
   test("a release that crashes is shown as rejected, until an update that changes nothing", async () => {
     await lab.succeed("config", "set", "--path", "appEnv.NODE_OPTIONS", " --require=/nope.js");
-    expectRejection(await record(tryUp), /keeps crashing[^]*Cannot find module '\/nope\.js'/);
+    const recording = await record(tryUp);
+    expectRejection(recording, /keeps crashing: exitcode 1\s+The full log of the new version/);
+    // A log can contain secrets, and every user of the computer can open the dashboard.
+    expect(JSON.stringify(recording)).not.toContain("nope.js");
+    const [, file] = /new version: (\S+)/.exec(recording.statuses.at(-1)!.output)!;
+    expect(readFileSync(resolve(lab.folder, file), "utf8")).toContain(
+      "Cannot find module '/nope.js'",
+    );
     await lab.succeed("config", "rm", "--path", "appEnv.NODE_OPTIONS");
     await lab.succeed("preview", "--expect-no-changes");
     expect((await dashboard.status()).output).toContain("was rejected");
@@ -279,8 +286,12 @@ describe("the verdict of up", () => {
       /error: s4 is failing: it keeps crashing; its log says: Error: out of luck/,
     );
     expect(code).not.toBe(0);
+    await eventually(async () =>
+      expect((await dashboard.status()).output).toContain("s4 is failing: it keeps crashing"),
+    );
+    expect(await lab.scale(3)).toContain("Done: removed s4.");
     undo();
-    await lab.scale(3);
+    await lab.up();
   });
 
   test("the problem of a container that the update has not created is a warning, also without changes", async () => {

@@ -52,7 +52,7 @@ test("a change of the balancers shows no problem", async () => {
   expect(listSteps(recording)).toContain("Change the balancer");
 });
 
-test("a release that crashes is shown as rejected, with its log and the version that serves", async () => {
+test("a release that crashes is shown as rejected, with the version that serves", async () => {
   const [{ version }] = dashboard.last.snapshot.nodes;
   const crash = 'ENTRYPOINT ["sh", "-c", "echo bad setting; exit 1"]\n';
   const undo = swarm.lab.edit("images/webapp/Dockerfile", /$/, crash);
@@ -61,7 +61,8 @@ test("a release that crashes is shown as rejected, with its log and the version 
   );
   expect(recording.frames.filter(({ tone }) => tone === "good")).toEqual([]);
   for (const text of [recording.frames.at(-1)!.text, recording.statuses.at(-1)!.output]) {
-    expect(text).toMatch(/The release was rejected[^]*s1 keeps crashing[^]*bad setting/);
+    expect(text).toMatch(/The release was rejected[^]*s1 keeps crashing/);
+    expect(text).not.toContain("bad setting");
     expect(text).toContain(`Serving now: s1 and s2 (image ${version}).`);
   }
   expectNoSecondUpdate(recording);

@@ -165,34 +165,46 @@ test("the headline counts neither a surplus node nor a parked container", () => 
 
 test.each<[string, Partial<UpdateReport> | undefined, string]>([
   ["replaces it", { steps: ["balancer"], work: { ha: "replacing" } }, "The balancer is starting"],
-  ["has left no report", undefined, "The balancer is starting"],
+  ["has left no report", undefined, "The balancer may be starting"],
   ["works on the nodes", { ...rollout, steps: ["replacing"] }, "The site is down"],
 ])("a stopped balancer, while the update %s", (_, report, headline) => {
-  const parts = { ha: { container: { state: "exited" } }, s1: {} };
+  const parts = {
+    ha: { container: { state: "exited", status: "Exited (0) 1 second ago" } },
+    s1: {},
+  };
   const model = buildModel(parts, report, { cluster: undefined, isLocked: true });
   expect(formatHeadline(model)).toBe(headline);
   expect(model.problems).toHaveLength(headline === "The site is down" ? 1 : 0);
   expect(isReady(model)).toBe(false);
 });
 
-test("a stopped worker is named during an update, and is a problem after it", () => {
-  const services = [
-    {
-      id: "1",
-      name: "worker",
-      containerName: "w",
-      state: "exited",
-      status: "Exited (0)",
-      image: "",
-    },
-  ];
-  const others = { services, stopped: ["worker"], halfRelease: "Half a release." };
-  const running = buildModel({ s1: {} }, {}, others);
-  expect([running.problems, tellUpdate(running)!.notes]).toEqual([
-    [],
-    ["Not running at the moment: worker."],
-  ]);
-  expect(buildModel({ s1: {} }, { endedAt: 1 }, others).problems).toHaveLength(2);
+test("a lock does not excuse a balancer that has been stopped for a while", () => {
+  const parts = {
+    ha: { container: { state: "exited", status: "Exited (0) 12 seconds ago" } },
+    s1: {},
+  };
+  const model = buildModel(parts, undefined, { cluster: undefined, isLocked: true });
+  expect(formatHeadline(model)).toBe("The site is down");
+  expect(model.problems).toEqual([{ text: "ha is stopped.", command: "docker start ha" }]);
+});
+
+test.each<[string, string, Partial<UpdateReport>, boolean]>([
+  ["that the update may be replacing", "2 seconds", {}, false],
+  ["that waits for the nodes", "2 minutes", { suspended: ["worker"] }, false],
+  ["that the update leaves alone", "12 seconds", {}, true],
+  ["after the update", "2 seconds", { suspended: ["worker"], endedAt: 1 }, true],
+])("whether a stopped service %s is a problem", (_, age, report, isProblem) => {
+  const container = { id: "1", containerName: "w", image: "", state: "exited" };
+  const services = [{ ...container, name: "worker", status: `Exited (0) ${age} ago` }];
+  const model = buildModel({ s1: {} }, report, { services, stopped: ["worker"] });
+  expect(model.problems).toHaveLength(isProblem ? 1 : 0);
+  expect(tellUpdate(model)!.notes).toEqual(isProblem ? [] : ["Not running at the moment: worker."]);
+});
+
+test("half a release is no problem while the update runs", () => {
+  const others = { halfRelease: "Half a release." };
+  expect(buildModel({ s1: {} }, {}, others).problems).toEqual([]);
+  expect(buildModel({ s1: {} }, { endedAt: 1 }, others).problems).toHaveLength(1);
 });
 
 const canary = { next: { requests: 4, failed: 1 }, current: { requests: 0, failed: 0 } };

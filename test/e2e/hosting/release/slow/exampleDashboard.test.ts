@@ -57,20 +57,25 @@ scenario("the dashboard of the example site", (test) => {
     expect(recording.frames.flatMap(({ snapshot }) => snapshot.problems)).toEqual([]);
     for (const text of [recording.frames.at(-1)!.text, recording.statuses.at(-1)!.output]) {
       expect(text).toMatch(
-        /rejected in the step "Start the new version"[^]*returned 500[^]*TemplateSyntaxError/,
+        /rejected in the step "Start the new version"[^]*returned 500[^]*The full log of/,
       );
       expect(text).toContain(`Serving now: s1 (previous version, image ${version}).`);
     }
     expectNoSecondUpdate(recording);
   });
 
-  test.step("a failed job is shown with its error", async () => {
+  test.step("a failed job is shown", async () => {
     site.setHeading("Next");
     site.edit("compose.yaml", "django migrate", "django emigrate");
     const { frames } = await record(() => site.fail(UP));
-    expect(frames.at(-1)!.text).toMatch(/The update failed in the step "Prepare"[^]*migrate/);
+    expect(frames.at(-1)!.text).toMatch(
+      /migrate is unhealthy[^]*The update failed in the step "Prepare"/,
+    );
     site.edit("compose.yaml", "django emigrate", "django migrate");
-    expectHealthyUpdate(await record(() => site.type(UP)));
+    // The job stays a problem until the next update has run it again.
+    const repair = await record(() => site.type(UP));
+    expectNoSecondUpdate(repair);
+    expect(repair.frames.at(-1)!.tone).toBe("good");
   });
 
   test.step("a rollback shows no problem", async () => {
