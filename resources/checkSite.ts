@@ -102,12 +102,14 @@ async function readSite(
   return { site, problems: listProblems(site, assessNodes(site)) };
 }
 
+/** An agent that has logged no error may only be slow. */
+const isCertain = ({ kind, node }: NonNullable<Problem["fault"]>, site: ObservedSite) =>
+  kind === "crashes" || site.agentErrors?.[node] !== undefined;
+
 /** Whether further waiting cannot change the verdict. */
 function isSettled({ problems, site }: Reading, { created, onlyWarns }: SiteCheck): boolean {
   const faults = problems.flatMap(({ fault }) => fault ?? []);
-  const isCertain = ({ kind, node }: (typeof faults)[number]) =>
-    kind === "crashes" || site.agentErrors?.[node] !== undefined;
-  if (faults.some((fault) => created.includes(fault.node) && isCertain(fault))) return true;
+  if (faults.some((fault) => created.includes(fault.node) && isCertain(fault, site))) return true;
   // All agents have to join a new balancer.
   const isJoining = faults.some(
     ({ kind, node }) =>
@@ -125,7 +127,7 @@ function isSettled({ problems, site }: Reading, { created, onlyWarns }: SiteChec
 
 async function failsUpdate({ fault }: Problem, site: ObservedSite, check: SiteCheck) {
   if (!fault || check.onlyWarns || !check.created.includes(fault.node)) return false;
-  if (fault.kind === "crashes" || site.agentErrors?.[fault.node]) return true;
+  if (isCertain(fault, site)) return true;
   const { id } = site.containers.find(({ name }) => name === fault.node)!;
   return !(await isAgentRunning(id));
 }

@@ -15,12 +15,12 @@ export function defineProgress(
       UpdateProgress.begin(request, findBalancer, context);
     },
 
-    async [PROGRESS.complete]({ balancer, isOnSwarm }, context) {
+    async [PROGRESS.complete]({ balancer }, context) {
       const progress = progressOf(balancer)!;
       progress.isComplete = true;
       if (progress.hasVerdict || progress.report.failure) return;
       // The update has left the nodes and the balancer as they were, so their problems are only warnings.
-      const container = isOnSwarm ? await findLocalTask(balancer) : balancer;
+      const container = await progress.findBalancer();
       if (container) await checkSite(container, { created: [], onlyWarns: true }, context);
     },
   };

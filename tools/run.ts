@@ -1,3 +1,4 @@
+import { toShortContainerId } from "../lib/engine/containerName";
 import { spawnSync } from "node:child_process";
 import { command, PROGRAM, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
@@ -49,7 +50,7 @@ async function findServing(lab: SiteInventory, service?: string): Promise<string
   if (nodes.length > 0) {
     const places = nodes.map(({ engine, name }) => `${name} on ${engine}`).join(", ");
     throw new Error(
-      `the nodes run on other machines: ${places}; run this on ${nodes[0].engine}: docker exec -it ${nodes[0].id.slice(0, 12)} COMMAND`,
+      `the nodes run on other machines: ${places}; run this on ${nodes[0].engine}: docker exec -it ${toShortContainerId(nodes[0].id)} COMMAND`,
     );
   }
   throw new Error(

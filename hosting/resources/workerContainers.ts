@@ -1,6 +1,6 @@
 /** Starts workers outside of the ordinary order of an update: after a failure, and in a rollback. */
 import { connectDocker } from "../../lib/engine/connect";
-import { nameOf } from "../../lib/engine/containerName";
+import { nameOf, toShortContainerId } from "../../lib/engine/containerName";
 import { removeContainer } from "../../lib/engine/remove";
 import { listContainers } from "../compose/containers";
 import { createLogLimiter } from "../compose/logLimit";
@@ -49,7 +49,7 @@ async function removeUnfinishedReplacements(project: string): Promise<void> {
   const containers = await listContainers(project);
   for (const container of containers) {
     const hasOriginal = containers.some(({ Id }) =>
-      nameOf(container).startsWith(`${Id.slice(0, 12)}_`),
+      nameOf(container).startsWith(`${toShortContainerId(Id)}_`),
     );
     if (hasOriginal) await removeContainer(connectDocker().getContainer(container.Id), false);
   }

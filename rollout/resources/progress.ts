@@ -60,7 +60,7 @@ export class UpdateProgress {
 
   private constructor(
     readonly site: string | undefined,
-    private readonly findBalancer: () => Promise<string | undefined>,
+    readonly findBalancer: () => Promise<string | undefined>,
   ) {}
 
   /** @param findBalancer returns the name or id of the container that gets the reports */

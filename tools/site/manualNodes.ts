@@ -1,4 +1,5 @@
 /** The decisions of `npx scaling-lab node`. Pure functions. */
+import { toShortContainerId } from "../../lib/engine/containerName";
 import { planAddresses } from "../../lib/settings/addressPlan";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import { addressAt, parseCidr } from "../../lib/settings/subnet";
@@ -137,7 +138,7 @@ export function buildManualNodeInputs(
  */
 export function chooseRemoval(name: string, { stack, containers }: SiteInventory): LabContainer {
   const container = containers.find((container) =>
-    [container.name, container.id.slice(0, 12)].includes(name),
+    [container.name, toShortContainerId(container.id)].includes(name),
   );
   if (container?.origin === "hand") return container;
   if (name === BALANCER_NAME) throw new Error(`${name} is the balancer`);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";
+import { sendDuring } from "../../../tools/live/load";
 import type { LiveSnapshot } from "../../../tools/live/recorder";
 import { completeSetupStep } from "../../../tools/setup/step";
 import { browserStep, openBrowser } from "../../../workshop/browser";
@@ -155,6 +156,21 @@ export class Dashboard {
     await this.takeScreenshots(this.last.title);
     const frames = this.frames.slice(first);
     return { frames: frames.slice(frames.findIndex(isOfUpdate)), statuses };
+  }
+
+  /** Like {@link record}, while visitors use the site. @param rate requests per second */
+  async recordWithVisitors(
+    url: string,
+    rate: number,
+    update: () => Promise<unknown>,
+  ): Promise<Recording> {
+    let recording!: Recording;
+    await sendDuring(
+      url,
+      () => rate,
+      async () => (recording = await this.record(update)),
+    );
+    return recording;
   }
 
   private lastScreenshot = "";

@@ -3,7 +3,6 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { sendDuring } from "../../../../tools/live/load";
 import { LabCheckout } from "../../../support/lab/checkout";
 import {
   Dashboard,
@@ -38,17 +37,8 @@ const APP = "images/webapp/src/app.ts";
 let version = 0;
 const changeVariable = () => lab.succeed("config", "set", "--path", "appEnv.V", `v${++version}`);
 
-/** Records an update while visitors use the site. */
-async function record(update: () => Promise<unknown>): Promise<Recording> {
-  let recording!: Recording;
-  const url = `http://127.0.0.1:${portOf(lab, "httpPort")}/`;
-  await sendDuring(
-    url,
-    () => 20,
-    async () => (recording = await dashboard.record(update)),
-  );
-  return recording;
-}
+const record = (update: () => Promise<unknown>) =>
+  dashboard.recordWithVisitors(`http://127.0.0.1:${portOf(lab, "httpPort")}/`, 20, update);
 
 const listCounts = ({ frames }: Recording) =>
   listChanges(frames.flatMap(({ headline }) => /of (\d+) node/.exec(headline)?.[1] ?? []));

@@ -1,12 +1,10 @@
 /** `status` and the dashboard during updates on a Swarm of three machines. */
-import { sendDuring } from "../../../../tools/live/load";
 import {
   Dashboard,
   expectHealthyUpdate,
   expectNoSecondUpdate,
   listSteps,
   terminalOf,
-  type Recording,
 } from "../../../support/lab/dashboard";
 import { SwarmLab } from "../../../support/lab/swarmLab";
 
@@ -22,15 +20,8 @@ afterAll(async () => {
   await swarm?.remove();
 });
 
-async function record(update: () => Promise<unknown>): Promise<Recording> {
-  let recording!: Recording;
-  await sendDuring(
-    swarm.machines[0].url,
-    () => 10,
-    async () => (recording = await dashboard.record(update)),
-  );
-  return recording;
-}
+const record = (update: () => Promise<unknown>) =>
+  dashboard.recordWithVisitors(swarm.machines[0].url, 10, update);
 
 test("scaling either way shows no problem", async () => {
   expectHealthyUpdate(await record(() => swarm.scale(3)));
