@@ -24,6 +24,7 @@ config:
   stickySessions: true
   serverTimeout: 600000
   haproxyLines: ""
+  accessLog: false
   centralLogs: false
 
   # The lab: names, addresses and ports

@@ -8,6 +8,7 @@ import type { StackState } from "../lib/state/stackState";
 import { assumeHealthy } from "../rollout/checks/assumeHealthy";
 import { inspectEngine } from "../rollout/checks/inspectEngine";
 import { planRollout } from "../rollout/plan";
+import { refuseRestartIfUndeployed } from "../summary/undeployed";
 
 /**
  * Turns the config into the plain data from which index.ts declares the lab.
@@ -24,6 +25,7 @@ export async function planLab(config: LabConfig, state: StackState, parent?: pul
     { plan: planTopology, inspect: inspectEngine, assume: assumeHealthy },
     parent,
   );
+  refuseRestartIfUndeployed(config, state);
   const { topology } = site;
   return {
     ...site,

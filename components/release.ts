@@ -2,10 +2,17 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
 import type { Version } from "../lib/settings/version";
 import { LabResource, siteNameOf, type Args } from "../lib/site/labResource";
+import { readCommit } from "../lib/state/commits";
+import type { SourceFolder } from "../lib/state/fileSources";
 import type { ManualNodesInputs } from "../resources/manualNodes";
 import type { ReleaseInputs } from "../rollout/resources/release";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
+
+export interface ImageSource {
+  image: pulumi.Input<string>;
+  folders: SourceFolder[];
+}
 
 export interface RecordReleaseArgs {
   version: Args<Version>;
@@ -13,6 +20,8 @@ export interface RecordReleaseArgs {
   imageName?: string;
   /** Ids of the images that the site has built. Each is removed once no version needs it. */
   built?: pulumi.Output<string>[];
+  /** The application's images, each with the files from which this update builds it. Their commit names the version. */
+  sources?: ImageSource[];
   /** What this update changes that a rollback would not undo. */
   changes?: ReleaseInputs["__changes"];
   /** The resource that is complete when the site serves. */
@@ -40,6 +49,7 @@ export function recordRelease(
     __imageName: imageName,
     __built: built,
     __changes: changes,
+    __checkedOut: siteNameOf(opts.parent) ? undefined : listCheckedOut(args.sources),
   };
 
   // `Release` remembers the versions that have served, for `rollback`. A site inside a user's Pulumi program gets no
@@ -59,6 +69,14 @@ export function recordRelease(
     { ...opts, dependsOn: [last, ...others].filter((resource) => resource !== undefined) },
   );
   return last;
+}
+
+function listCheckedOut(sources: ImageSource[] = []) {
+  const checkedOut = sources.flatMap(({ folders, image }) => {
+    const commit = readCommit(folders);
+    return commit ? [{ image, commit }] : [];
+  });
+  return checkedOut.length > 0 ? checkedOut : undefined;
 }
 
 /** An image, with the settings that it needs to serve again after a rollback. */

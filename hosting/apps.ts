@@ -10,7 +10,7 @@ import { readRolloutHints } from "./compose/rolloutHints";
 import { LOGGING } from "../lib/engine/containerPlan";
 import { DEFAULT_APP_HEALTH, chooseHealth, readApp, type App } from "../lib/plan/app";
 import type { Backend } from "../lib/plan/topology";
-import { formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
+import { formatInvalidSetting, isRollback, type LabConfig } from "../lib/settings/labConfig";
 import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { formatUnset } from "../lib/settings/hints";
@@ -154,6 +154,7 @@ function buildServiceApp(
   const rollout = readRolloutHints(node);
   const app = { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets };
   if (!rollback) return app;
+  if (!isRollback(config)) return { ...app, ...rollback };
 
   // After `npx scaling-lab rollback`, the earlier version overrides the port and the health check, and adds its image.
   const source =

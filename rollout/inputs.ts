@@ -93,6 +93,8 @@ export interface RollingStepInputs extends StepInputs, MigrationInputs {
   surplus?: ContainerNames;
   /** The group's nodes that serve, but are missing from a stale state. Nothing says which version they run. */
   unrecorded?: string[];
+  /** Set if Pulumi replaces the group's nodes although their version is the same. */
+  restart?: true;
 }
 
 export type GroupProperties = pulumi.Unwrap<RollingStepInputs>;

@@ -3,6 +3,7 @@ import type { BackendFindings, ContainerNames } from "../lib/checks/host";
 import { healthOf } from "../lib/haproxy/render";
 import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
+import { isRollback } from "../lib/settings/labConfig";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import type { StackState } from "../lib/state/stackState";
 import { findPendingEdit } from "./checks/pendingEdit";
@@ -32,6 +33,8 @@ export interface RolloutPlan extends Pick<
   unrecorded: string[];
   /** Whether any service of the site still runs in the original containers of `docker compose up`. */
   isMigration: boolean;
+  /** Whether `npx scaling-lab restart` replaces the nodes, although their version is the same. */
+  isRestart: boolean;
   /** For `splitIntoGroups`. */
   groupCount: number;
   /** The settings with these names; see docs/reference.md. */
@@ -48,8 +51,9 @@ export function planRollout(
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
   const { app, nodesWithContainer, originalContainers, service, spares, surplus } = backend;
+  const suffix = service && `.${service}`;
   return {
-    suffix: service && `.${service}`,
+    suffix,
     app: { ...app, health: planHealthCheck(backend.config, app) },
     lastCheck: findLastCheck(recorded, backend.nodes[0].name),
     patienceMs: choosePatience(backend.config, recorded.startTimes?.[backend.nodes[0].name]),
@@ -62,9 +66,10 @@ export function planRollout(
     surplus,
     unrecorded: findings.unrecorded,
     isMigration: backends.some((other) => other.originalContainers.length > 0),
+    isRestart: config.restarted?.includes(suffix) ?? false,
     groupCount: groupCountOf(backend),
     // A rollback is urgent, so it skips the canary check.
-    compareSeconds: config.rollback ? 0 : config.compareSeconds,
+    compareSeconds: isRollback(config) ? 0 : config.compareSeconds,
     drainTimeout: topology.drainTimeout,
     stopAfter: config.stopAfter,
     timeoutSeconds: readySeconds(backend.config, app) + topology.drainTimeout,

@@ -1,6 +1,6 @@
 /** How long an update waits until the nodes serve. */
 import type { App } from "../lib/plan/app";
-import { isSet, type LabConfig } from "../lib/settings/labConfig";
+import { isRollback, isSet, type LabConfig } from "../lib/settings/labConfig";
 
 /**
  * The seconds that an update waits until new nodes serve. `readyTimeout` decides if the user has set it. Otherwise, the
@@ -18,6 +18,6 @@ export function readySeconds(config: LabConfig, { rollout }: Pick<App, "rollout"
  * @param startMs how long the released version took to start, if that is recorded
  */
 export const choosePatience = (config: LabConfig, startMs?: number): number | undefined =>
-  startMs === undefined || config.rollback || isSet(config, "readyTimeout")
+  startMs === undefined || isRollback(config) || isSet(config, "readyTimeout")
     ? undefined
     : 2 * startMs;

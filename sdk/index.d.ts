@@ -153,6 +153,8 @@ declare const SETTINGS: {
 	haproxyLines: Setting<string>;
 	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
+	/** Whether the balancer logs every request of a visitor, and not only errors. `init` turns it on if the balancer replaces a proxy. See The access log (docs/requests.md). */
+	accessLog: Setting<boolean>;
 	/** Whether the `logs` container collects the logs of all containers. See Central logs (docs/lab-images.md). */
 	centralLogs: Setting<boolean>;
 	/** Host address for `statsPort` and `adminPort`. The admin CLI has no password. Any address other than `127.x.y.z` requires `statsPassword`. */

@@ -44,6 +44,11 @@ interface Sources {
 export class Summary extends LabComponent {
   constructor(name: string, args: SummaryArgs, opts: pulumi.ComponentResourceOptions) {
     super("Summary", name, opts);
+    // A restart deploys none of the files. Pulumi stores the outputs of a component even if that is no target.
+    if (args.plan.config.restarted) {
+      this.registerOutputs({ __sources: pulumi.secret(findRecordedSources(args.plan.recorded)) });
+      return;
+    }
     const folders = [...(args.folders ?? []), ...listImageSources()];
     const settings = mergeSources(readSettingSources(args.plan.config), args.sources);
     const program = readProgramSources(args.plan.config);

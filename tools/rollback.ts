@@ -13,16 +13,17 @@ import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { listChoices, listEarlierPorts, type Change, type Choice } from "./rollback/choices";
 import { decideDefault, explainRefusal } from "./rollback/defaultChoice";
+import { formatChanges, formatChoices, readBuildTime } from "./rollback/formatVersions";
 import { findRemovedImages, isAvailable, refuseIfRemoved } from "./rollback/removedImages";
 import { toShortId } from "../lib/status/containers";
 import { inspectLab, type SiteInventory } from "./site/inventory";
 import { isLocked } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
+import type { Commits } from "../lib/state/commits";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { reportedElsewhere } from "../lib/engine/errors";
 import { Interruption } from "../lib/engine/spawnAsync";
-import { formatTable } from "./cli/table";
 
 const DATA_NOTE =
   "Database migrations and other changes to the data stay. If the earlier version\ncannot use the current data, it fails to start or returns errors.";
@@ -32,42 +33,21 @@ const UP = ["up", "--yes", "--skip-preview", "--suppress-outputs"];
 const STAY_NOTE =
   "The newest version has not been released, and the nodes still have the image\nof the last good release. There is nothing to undo.";
 
-/** On a Swarm, only the registry may have the image. */
-async function readBuildTime(id: string): Promise<Date | undefined> {
-  const image = await connectDocker().getImage(id).inspect().catch(ignoreNotFound);
-  return image && new Date(image.Created);
-}
-
-/** Such as `3f1c09a2b7d4 (built 1/2/2026, 3:04:05 PM)`. */
-async function formatVersion(id: string): Promise<string> {
-  const time = await readBuildTime(id);
-  const built = time ? ` (built ${time.toLocaleString()})` : "";
-  return (toShortId(id) ?? id) + built;
-}
-
-async function formatChanges(changes: Change[]): Promise<string> {
-  let lines = "";
-  for (const { service, from, to } of changes) {
-    lines += `\n  ${service ?? "the nodes"} from ${from} to ${await formatVersion(to)}`;
-  }
-  return lines;
+/** What is known about the images of the versions. */
+interface Images {
+  commits?: Commits;
+  /** Ids of those that the engine no longer has. */
+  removed: Set<string>;
 }
 
 /**
  * Lets the user choose a version.
  *
- * @param removed ids of the images that the engine no longer has
  * @param hasDefault whether an empty answer takes the first version
  * @returns undefined if the user has chosen none
  */
-async function choose(versions: Choice[], removed: Set<string>, hasDefault: boolean) {
-  const rows = versions.flatMap(({ changes }, i) =>
-    changes.map(async ({ service = "", to }, j) => [
-      j === 0 ? String(i + 1) : "",
-      `${service} ${await formatVersion(to)}${removed.has(to) ? " (removed)" : ""}`.trim(),
-    ]),
-  );
-  console.log(formatTable(["", "version"], await Promise.all(rows)).join("\n"));
+async function choose(versions: Choice[], { commits, removed }: Images, hasDefault: boolean) {
+  console.log(await formatChoices(versions, removed, commits));
   const answer = await promptUser(`Roll back to which version? [${hasDefault ? 1 : "none"}] `);
   if (!answer) return hasDefault ? versions[0] : undefined;
   const chosen = versions[Number(answer) - 1];
@@ -164,12 +144,13 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   if (byDefault.kind === "refuse") console.log(explainRefusal(byDefault.changes, stack.name));
 
   const removed = await findRemovedImages(choices, state);
+  const images = { commits: state.release?.__commits, removed };
   const isAnyAvailable = choices.some((choice) => isAvailable(choice, removed));
   const canChoose = isAnyAvailable && !isConfirmed && process.stdin.isTTY;
   const choice =
     byDefault.kind === "restore"
-      ? await chooseEarlier(stack, choices, removed, { canChoose, isConfirmed })
-      : canChoose && (await choose(choices, removed, false));
+      ? await chooseEarlier(stack, choices, images, { canChoose, isConfirmed })
+      : canChoose && (await choose(choices, images, false));
   if (choice) return restore(stack, state, choice, { isAnyAvailable, isConfirmed, removed });
   if (byDefault.kind === "stay") {
     if (isConfirmed) await stay(stack, state, site);
@@ -185,7 +166,7 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
 async function chooseEarlier(
   stack: Stack,
   choices: Choice[],
-  removed: Set<string>,
+  images: Images,
   { canChoose, isConfirmed }: { canChoose: boolean; isConfirmed: boolean },
 ): Promise<Choice | undefined> {
   if (choices.length === 0) {
@@ -199,7 +180,7 @@ async function chooseEarlier(
         `to choose a version, leave out --yes, or deploy the current files with: ${commandToLeaveRollback(stack.name)}`,
     );
   }
-  return canChoose && choices.length > 1 ? choose(choices, removed, true) : choices[0];
+  return canChoose && choices.length > 1 ? choose(choices, images, true) : choices[0];
 }
 
 interface RestoreOptions {
@@ -222,10 +203,11 @@ async function restore(
     chooseCommand: isAnyAvailable ? `npx scaling-lab rollback --stack ${stack.name}` : undefined,
   });
   const pin = JSON.stringify(version);
+  const commits = state.release?.__commits;
 
   // The update makes the same checks as a preview before it changes anything.
   if (!isConfirmed) await runWithPin(stack, pin, "preview", "--diff");
-  console.log(`\nThis rolls back:${await formatChanges(changes)}\n`);
+  console.log(`\nThis rolls back:${await formatChanges(changes, commits)}\n`);
   if (stack.readSetting("app")) console.log(`${DATA_NOTE}\n`);
   // The program warns too, but above a long preview, and with --yes a terminal shows that only at the end.
   for (const { service, port } of listEarlierPorts(version, state)) {
@@ -246,7 +228,7 @@ async function restore(
   const done = changes.filter(({ service, to }) =>
     services.every(({ image, name }) => name !== service || image === toShortId(to)),
   );
-  console.log(`\nRolled back:${await formatChanges(done)}`);
+  console.log(`\nRolled back:${await formatChanges(done, commits)}`);
   const unrestored = listUnrestored(await stack.readState());
   if (unrestored.length > 0) console.log(["Not rolled back:", ...unrestored].join("\n  "));
   console.log(formatPinNotice(stack));

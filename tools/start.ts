@@ -46,7 +46,7 @@ export function formatStartSummary(
   unconfirmed: string[] = [],
   isExample = false,
 ): string {
-  const versions = [...new Set(nodes.map(({ version }) => version))].join(", ");
+  const versions = [...new Set(nodes.map(({ commit, version }) => commit ?? version))].join(", ");
   const declared = nodes.filter(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;

@@ -76,10 +76,10 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   const parts = [...known].filter((part) => hasDetails || part === "engine");
   const [header, ...rows] = formatTable(
     ["node", "state", "version", "address", ...parts],
-    allNodes.map(({ name, state, version, age, address, details }) => [
+    allNodes.map(({ name, state, version, commit = version, age, address, details }) => [
       name,
       state,
-      age ? `${version} (${age})` : version,
+      age ? `${commit} (${age})` : commit,
       address,
       ...parts.map((part) => details[part] ?? "-"),
     ]),
@@ -96,7 +96,7 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   if (services.length > 0) {
     const serviceRows = services
       .toSorted((a, b) => compareNames(a.name, b.name))
-      .map(({ name, state, version }) => [name, state, version]);
+      .map(({ name, state, version, commit }) => [name, state, commit ?? version]);
     lines.push("", ...formatTable(["service", "state", "version"], serviceRows));
   }
   lines.push(...formatUpdate(model));

@@ -14,7 +14,6 @@ import { listBindMounts, listWritableMounts } from "../../lib/engine/mounts";
 import { isReviewDryRun } from "../../lib/engine/pretend";
 import { findServer } from "../../lib/engine/server";
 import { readUnattended } from "../../lib/pulumi/unattended";
-import { formatSet } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { asOriginal } from "../../lib/pulumi/asOriginal";
 import { formatList } from "../../lib/text/formatList";
@@ -33,9 +32,8 @@ interface ChangedFiles {
   edited: string[];
 }
 
-/** @param suffix see nodeName.ts */
-export const commandToRestartNodes = (suffix: string, stack: string): string =>
-  formatSet(`appEnv${suffix}.RESTARTED`, '"$(date)"', { stack, deploys: true });
+export const commandToRestart = (service: string, stack: string): string =>
+  `npx scaling-lab restart ${service} --stack ${stack}`;
 
 export const isWithin = (path: string, folder: string): boolean =>
   `${path}/`.startsWith(join(folder, "/"));
@@ -62,12 +60,14 @@ export async function listMountedFileWarnings(
   const messages = new Map<string, string[]>();
   for (const container of running) {
     const node = nodeOf(container, project);
-    if (!node && !serviceOf(container, project)) continue;
+    const service = node
+      ? suffixOf(node).slice(1) || compose.service
+      : serviceOf(container, project);
+    if (!service) continue;
     const name = nameOf(container);
     const add = (text: string) => messages.set(text, [...(messages.get(text) ?? []), name]);
-    const remedy = node
-      ? `run: ${commandToRestartNodes(suffixOf(node), stack)}`
-      : `restart it, which interrupts this service: docker restart ${name}`;
+    const action = node ? "run" : "restart it, which interrupts this service";
+    const remedy = `${action}: ${commandToRestart(service, stack)}`;
     // A container that has stopped meanwhile gets the current files when it starts.
     const { edited = [], replaced = [] } =
       (await findChanged(container, listUserFiles).catch(ignoreStopped)) ?? {};

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { ImageSource } from "../../components/release";
 import { isScalingOnly, readUnattended } from "../../lib/pulumi/unattended";
 import { listChanged } from "../../lib/settings/version";
 import { LabComponent, LabResource, type Args } from "../../lib/site/labResource";
@@ -11,6 +12,7 @@ import {
   type StaleWarningOptions,
 } from "../checks/staleCopies";
 import type { ComposeApp } from "../compose/app";
+import { listSourceFolders } from "../compose/buildContexts";
 import type { Restarts } from "../compose/changes";
 import { listRollbackEffects, listSecondCopyEffects } from "../compose/effects";
 import {
@@ -59,6 +61,8 @@ export class ComposeServices extends LabComponent {
   readonly changes: pulumi.Output<string | undefined>;
   /** Ids of the images that Docker Compose built. */
   readonly built: pulumi.Output<string>[];
+  /** The images that this update may build, with their files. */
+  readonly sources: ImageSource[];
   /** What a preview does to the services. Complete after {@link verify}. */
   readonly effects: pulumi.Output<Effects | undefined>[] = [];
 
@@ -74,6 +78,7 @@ export class ComposeServices extends LabComponent {
   private healthBefore?: pulumi.Output<Health | undefined>;
   /** Whether this is a rollback, which neither runs a job nor applies a change of the compose file to a service. */
   private readonly keepsServices: boolean;
+  private readonly isRestart: boolean;
 
   constructor(
     name: string,
@@ -90,6 +95,7 @@ export class ComposeServices extends LabComponent {
     const declared = { model, nodeServices: [web, ...this.routed] };
     // Without a deployed project, as after `destroy`, even a rollback has to create the services from the file.
     this.keepsServices = args.isRollback && previous !== undefined;
+    this.isRestart = backends[0].config.restarted !== undefined;
     const next = this.keepsServices
       ? omit(previous!, "images")
       : withRoles(declared, findings.deployed?.observed);
@@ -99,8 +105,17 @@ export class ComposeServices extends LabComponent {
 
     const isFrozen = (service: string) =>
       rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
-    this.builtByName = buildImages({ compose, isFrozen, findings }, this);
+    // A restart has no image among its targets, so Pulumi keeps them all.
+    this.builtByName = this.isRestart ? {} : buildImages({ compose, isFrozen, findings }, this);
     this.built = Object.values(this.builtByName).map(({ repoDigest }) => repoDigest);
+    this.sources = Object.entries(model.services)
+      .filter(([name, { build }]) => build && !isFrozen(name))
+      .map(([name, service]) => ({
+        image: this.findBuilt(name)!,
+        folders: listSourceFolders({
+          compose: { model: { ...model, services: { [name]: service } } },
+        }),
+      }));
 
     const project: ComposeProjectInputs = { name: model.name, __web: web };
     const externalVolumes = listExternalVolumes(model);
@@ -163,9 +178,13 @@ export class ComposeServices extends LabComponent {
     // An update checks at its end, when the containers that it has replaced have the new files.
     pulumi.output(pulumi.runtime.isDryRun() ? "" : release.id).apply(() => this.warnAboutFiles());
 
-    const { variables } = this.change.next;
+    // Pulumi stores the outputs of a component even if that is no target, so a restart repeats the recorded ones.
+    const recorded = this.isRestart ? findings.deployed : undefined;
+    const { variables } = recorded?.released ?? this.change.next;
     this.registerOutputs({
-      ended: pulumi.all([haproxyConfig.id, dependents?.id]).apply(() => this.listEnded()),
+      ended: recorded
+        ? recorded.observed.ended
+        : pulumi.all([haproxyConfig.id, dependents?.id]).apply(() => this.listEnded()),
       __unrestored: release.workerImages.apply((images) => explainUnrestored(findings, images)),
       // No resource records these, because a new value for a database alone updates none.
       ...(variables && { __variables: pulumi.secret(release.id.apply(() => variables)) }),

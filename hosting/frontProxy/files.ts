@@ -93,6 +93,12 @@ export class ProxyFiles {
     return { path, place, text };
   }
 
+  /** Gives a file a second path, as a symbolic link of the image does. */
+  link(path: string, target: string): void {
+    const entry = this.entries.get(target);
+    if (entry) this.entries.set(path, entry);
+  }
+
   /** Whether a reader has read this file, or the template from which the container creates it. */
   hasRead(path: string): boolean {
     return this.pathsRead.has(path) || this.pathsRead.has(`${path}.template`);
@@ -109,7 +115,8 @@ export class ProxyFiles {
         const source = resolve(service.build!.context, `./${word}`);
         const entry = copiesFrom.length > 0 ? { place } : toEntry(source);
         // Docker copies a file into the target if the image has a folder there.
-        const isIntoFolder = /(\/|^\.|\.d|\/(nginx|caddy|templates|sites-enabled))$/.test(target);
+        const isIntoFolder =
+          /(\/|^\.|\.d|\/(nginx|caddy|templates|sites-(available|enabled)))$/.test(target);
         const isInside = isIntoFolder && !isFolder(entry);
         this.targets.push(isInside ? posix.join(path, posix.basename(word)) : path);
         this.add(this.targets.at(-1)!, entry);

@@ -14,7 +14,7 @@ import type { Upstream } from "../frontProxy/config/directives";
 import { listLabelled } from "../frontProxy/config/labels";
 
 /** A service to which a proxy forwards requests over plain HTTP. */
-interface Target extends Pick<Upstream, "path"> {
+export interface Target extends Pick<Upstream, "path"> {
   service: string;
   /** Undefined if the project does not reveal it. */
   port?: number;

@@ -15,6 +15,7 @@ import {
   isTls,
   listOtherPorts,
 } from "../compose/webService";
+import { formatSet } from "../../lib/settings/hints";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
 import { pathOfPage } from "../../lib/text/pathOfPage";
 import { assignRoles } from "../release/roles";
@@ -25,6 +26,7 @@ import {
   findProxyOf,
   listCgiServices,
   listTargets,
+  type Target,
 } from "./behindProxy";
 
 /** Settings that differ from the defaults. */
@@ -96,8 +98,8 @@ interface Access {
   otherPorts: Port[];
   /** The port on which the service listens, if the compose file or the proxy says so. */
   appPort?: number;
-  /** The path under which the proxy serves each service. */
-  paths: Map<string, string>;
+  /** Where the proxy forwards requests, the shortest path first. */
+  targets: Target[];
 }
 
 function findAccess(model: ComposeModel, entry: string, name: string): Access {
@@ -123,7 +125,7 @@ function findAccess(model: ComposeModel, entry: string, name: string): Access {
     bindings,
     otherPorts: otherPorts.filter((mapping) => isTcp(mapping) && !bindings.includes(mapping)),
     appPort: behind?.port ?? port?.target ?? findLabelledPort(model, name),
-    paths: new Map(targets.map(({ path = "", service }) => [service, path])),
+    targets,
   };
 }
 
@@ -134,10 +136,13 @@ function deriveServiceSettings(
   defaultAddress: string,
 ): DerivedSite {
   const access = findAccess(model, entry, name);
-  const { appPort, replacesProxy, port, paths } = access;
+  const { appPort, replacesProxy, port, targets } = access;
   const settings: DerivedSettings = { appService: name };
   if (appPort && appPort !== findWebPort(model.services[name])) settings.appPort = appPort;
-  if (replacesProxy) settings.replacedProxy = entry;
+  if (replacesProxy) {
+    settings.replacedProxy = entry;
+    settings.accessLog = true;
+  }
   if (entry !== name && !port) settings.publishAddress = "127.0.0.1";
 
   const kept = keepComposeSettings(model, access, defaultAddress);
@@ -148,7 +153,7 @@ function deriveServiceSettings(
       ...formatRoles(model, name, replacesProxy ? entry : undefined),
       ...kept.notes,
       ...explainAccess(model, access),
-      ...proposeRoutes(model, [entry, name], paths),
+      ...proposeRoutes(model, [entry, name], targets),
       ...listCgiWarnings(model, name),
     ],
   };
@@ -203,6 +208,7 @@ function explainAccess(
   if (replacesProxy) {
     notes.push(
       `The balancer takes the place of ${entry}, which only passes requests on to ${name}.`,
+      "It logs each request, without the query string: npx scaling-lab logs ha",
       `It neither limits nor buffers uploads. If ${name} runs gunicorn, one slow visitor can block it. To prevent that:
   npx pulumi config set --path appEnv.GUNICORN_CMD_ARGS -- --threads=8`,
     );
@@ -243,14 +249,14 @@ function proposeChoice(
  * Suggests the commands that add routes to other services.
  *
  * @param known the services that visitors reach without a route
- * @param paths the path under which a proxy serves each service
  */
-function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, string>): string[] {
+function proposeRoutes(model: ComposeModel, known: string[], targets: Target[]): string[] {
   const { services } = model;
   const names = Object.keys(services).filter(
     (name) =>
       !known.includes(name) &&
-      (paths.has(name) || (isPublic(services[name]) && !isLabelled(services[name]))) &&
+      (targets.some(({ service }) => service === name) ||
+        (isPublic(services[name]) && !isLabelled(services[name]))) &&
       !isAuxiliary(name, services[name]) &&
       !findDatabaseFolder(model, name),
   );
@@ -258,11 +264,20 @@ function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, 
   return [
     `To update ${names.join(", ")} without interruption too, route visitors there through the balancer.
 Choose a path that the service knows, or a host name such as api.example.com:`,
-    ...names.map(
-      (name) =>
-        `  npx pulumi config set --path routes.${name} ${quoteForShell(paths.get(name) || `/${name}`)}`,
-    ),
+    ...names.flatMap((name) => listRouteCommands(name, services[name], targets)),
   ];
+}
+
+/** A proxy can use several ports of a service, so the path and the port come from the same rule. */
+function listRouteCommands(name: string, service: Service, targets: Target[]): string[] {
+  const own = targets.filter((target) => target.service === name);
+  const { path, port } = own.find((target) => target.path) ?? own[0] ?? {};
+  const commands = [formatSet(`routes.${name}`, quoteForShell(path || `/${name}`))];
+  const declared = findWebPort(service);
+  if (port ? port !== declared : declared === undefined) {
+    commands.push(formatSet(`appPort.${name}`, port ?? "PORT"));
+  }
+  return commands.map((command) => `  ${command}`);
 }
 
 /** One container becomes one node, because an application that was written for one process can break on two. */

@@ -13,9 +13,6 @@ import { listSourceFolders } from "../compose/buildContexts";
 import { readComposeSources } from "../compose/sources";
 import { isMountedSource, mountsSource } from "./mountedSource";
 
-/** The manual's way to restart the nodes. */
-export const RESTART_VARIABLE = "RESTARTED";
-
 /**
  * @param nodeServices the services of a compose file that run on nodes
  * @returns undefined if there are none, and where the last update has left no record
@@ -44,16 +41,14 @@ export function findChangesOutsideImage(
     }
   }
 
-  const names = settings.filter((name) => isVariable(name, config, app, nodeServices));
+  const names = settings.filter((name) => isVariable(name, app, nodeServices));
   return names.length > 0 ? { kind: "variables", names } : undefined;
 }
 
 /** @param name as the summary names a cause, such as `appEnv.LANGUAGE` or `web.environment` */
-function isVariable(name: string, config: LabConfig, { compose }: App, nodeServices: string[]) {
+function isVariable(name: string, { compose }: App, nodeServices: string[]) {
   const [, owner = "", key = ""] = /^(.*)\.([^.]*)$/.exec(name) ?? [];
-  if (owner === "appSecrets") return true;
-  // The variables of a routed service are one value, in which a restart cannot be told from another change.
-  if (owner === "appEnv") return ![key, config.appEnv[key]].join().includes(RESTART_VARIABLE);
+  if (owner === "appEnv" || owner === "appSecrets") return true;
   const runsAppCode = nodeServices.includes(owner) || compose?.model.services[owner]?.build;
   return Boolean(runsAppCode) && ["command", "entrypoint", "environment"].includes(key);
 }

@@ -43,7 +43,7 @@ function findOverriddenCookie(config: Config): string | undefined {
   const cookies = listLines(config, "nodes", /^cookie /);
   const last = cookies.at(-1);
   // The last line wins. Custom rules come after the built-in one.
-  if (last === cookies[0] || last !== "cookie SERVERID insert indirect nocache httponly dynamic") {
+  if (last === cookies[0] || last !== "cookie SERVERID insert indirect httponly dynamic") {
     return undefined;
   }
   return (

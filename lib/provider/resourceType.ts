@@ -16,9 +16,12 @@ export function isUnknown(value: unknown): boolean {
   return value === UNKNOWN;
 }
 
+/** The key that marks a special value, such as a secret, in Pulumi's protocol and state. */
+export const SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
+
 /** Marks a part of the state as a secret. Values of secret inputs are marked automatically. */
 export function markAsSecret(value: unknown): object {
-  return { "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", value };
+  return { [SIGNATURE_KEY]: "1b47061264138c4ac30d75fd1eb44270", value };
 }
 
 /** Information about the current call from Pulumi. */

@@ -14,7 +14,7 @@ import { findServer } from "../engine/server";
 import { planCheckConnection } from "../plan/checkConnection";
 import { backendsOf, type Backend, type Topology } from "../plan/topology";
 import { isMocked } from "../pulumi/internals/runtime";
-import type { LabConfig } from "../settings/labConfig";
+import { isRollback, type LabConfig } from "../settings/labConfig";
 import { suffixOf } from "../settings/nodeName";
 import type { StackState } from "../state/stackState";
 import { findRecordedNetwork } from "./renamedNetwork";
@@ -84,6 +84,6 @@ export async function planSite(
     return "linux/amd64";
   });
   const { buildArgs, mounts } = recorded;
-  const findings = { ...found, buildArgs, mounts, isRollback: config.rollback !== undefined };
+  const findings = { ...found, buildArgs, mounts, isRollback: isRollback(config) };
   return { config, topology, backends, findings, recorded, host, platform };
 }

@@ -1,4 +1,5 @@
 /** The output of `pulumi stack export`. */
+import { SIGNATURE_KEY } from "../provider/resourceType";
 import type { RecordedResource } from "./stackState";
 
 export interface StoredResource extends RecordedResource {
@@ -21,8 +22,14 @@ export interface StackExport {
   pending: PendingOperation[];
 }
 
-export function parseStackExport(text: string): StackExport {
-  const { deployment } = JSON.parse(text) as {
+/** With `--show-secrets`, each secret is an object that has its value as JSON in `plaintext`. */
+function revealSecret(_key: string, value: unknown): unknown {
+  const { plaintext, [SIGNATURE_KEY]: signature } = (value ?? {}) as Record<string, string>;
+  return signature && plaintext ? JSON.parse(plaintext, revealSecret) : value;
+}
+
+export function parseStackExport(text: string, { hasSecrets = false } = {}): StackExport {
+  const { deployment } = JSON.parse(text, hasSecrets ? revealSecret : undefined) as {
     deployment?: { resources?: StoredResource[]; pending_operations?: PendingOperation[] };
   };
   return { resources: deployment?.resources ?? [], pending: deployment?.pending_operations ?? [] };

@@ -1,5 +1,6 @@
 /** The versions of the application that the resource `Release` records. */
 import { imagesOf, listChanged, type ImagesByService, type Version } from "../settings/version";
+import type { Commits } from "./commits";
 
 /** The changes of a release that an earlier image would not undo. */
 export interface OutsideImage {
@@ -21,6 +22,8 @@ export interface RecordedRelease {
   __images?: string[];
   /** Set if the last release consisted of such changes. Older states never have it. */
   __outsideImage?: OutsideImage;
+  /** For the images that were built in a git repository. They are no part of a version, so a commit causes no update. */
+  __commits?: Commits;
 }
 
 export const currentVersionOf = ({ image, __settings }: RecordedRelease): Version => ({

@@ -30,6 +30,8 @@ export interface LabNode extends NodeAssessment {
   name: string;
   /** Short id of its image. */
   version: string;
+  /** The git commit from which that image was built; absent until the image is released, and without git. */
+  commit?: string;
   address: string;
   /** Absent for a balancer, and for a declared node. `surplus` is no longer declared, `foreign` has never been. */
   kind?: "spare" | "manual" | "parked" | "surplus" | "foreign";

@@ -9,7 +9,7 @@ export function listRollbackPortWarnings(
   { config, topology }: DeclaredLab,
   recorded: StackState,
 ): string[] {
-  if (!config.rollback) return [];
+  if (!config.rollback || config.restarted) return [];
   const changed = listChanged(releasedImagesOf(recorded.release), imagesOf(config.rollback));
   // The nodes have passed their check in this rollback already.
   if (recorded.wasRollback && changed.length === 0) return [];

@@ -66,6 +66,7 @@ export function buildGroupInputs(
   if (isFirst) inputs.__spares = buildSurge(nodes, args);
   if (isFirst && Object.keys(surplus).length > 0) inputs.surplus = surplus;
   if (unrecorded.length > 0) inputs.unrecorded = unrecorded;
+  if (args.plan.isRestart) inputs.restart = true;
   if (!isFirst || !args.plan.stopsOriginalsFirst) return inputs;
   const all = args.nodes.map((node) => toDeclaredNode(node, args.plan));
   // With the balancer's image among its inputs, the step waits for the last build before the site goes down.

@@ -5,6 +5,7 @@ import { imageNames, parseImageName } from "../../lib/plan/topology";
 import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
 import { imagesOf, listChanged, type Version } from "../../lib/settings/version";
+import type { Commit, Commits } from "../../lib/state/commits";
 import {
   addVersion,
   currentVersionOf,
@@ -27,6 +28,8 @@ export interface ReleaseInputs extends Pick<
   __built?: string[];
   /** What this update changes outside of the images; absent if there is nothing. */
   __changes?: OutsideImage;
+  /** The built images, each with the commit that is checked out now. This is not compared with the last update. */
+  __checkedOut?: { image: string; commit: Commit }[];
 }
 
 type History = Omit<RecordedRelease, keyof ReleaseInputs>;
@@ -44,7 +47,8 @@ export const release: ResourceType<ReleaseInputs, History> = {
     const newest = versions.slice(0, TAG_SUFFIXES.length);
     const kept = news.__imageName ? await retainVersions(newest, news.__imageName) : newest;
     const [, __previous, ...__older] = kept;
-    if (!news.__imageName) return { __previous, __older };
+    const __commits = recordCommits(kept, news, last);
+    if (!news.__imageName) return { __previous, __older, __commits };
 
     const tags = listTags(news.__imageName, kept);
     await removeTags(listRecordedTags(last).filter((tag) => !tags.includes(tag)));
@@ -58,6 +62,7 @@ export const release: ResourceType<ReleaseInputs, History> = {
     return {
       __previous,
       __older,
+      __commits,
       __images: [...built],
       __outsideImage: findOutsideImage(news, last),
     };
@@ -71,6 +76,22 @@ function findOutsideImage(news: ReleaseInputs, last?: RecordedRelease): OutsideI
   if (news.__changes?.kind === "mounted source") return news.__changes;
   const hasNewImage = listChanged(releasedImagesOf(last), releasedImagesOf(news)).length > 0;
   return hasNewImage ? undefined : (news.__changes ?? last?.__outsideImage);
+}
+
+/** An image that the last release already had keeps its commit, or stays without one. */
+function recordCommits(
+  kept: Version[],
+  { __built: built = [], __checkedOut: checkedOut = [] }: ReleaseInputs,
+  last?: ReleaseInputs & History,
+): Commits | undefined {
+  const unchanged = [...Object.values(releasedImagesOf(last)), ...(last?.__built ?? [])];
+  const commits = { ...last?.__commits };
+  for (const { commit, image } of checkedOut) {
+    if (!unchanged.includes(image)) commits[image] = commit;
+  }
+  const needed = [...kept.flatMap(listImages), ...built];
+  const entries = Object.entries(commits).filter(([image]) => needed.includes(image));
+  return entries.length > 0 ? Object.fromEntries(entries) : undefined;
 }
 
 const listImages = (version: Version) => Object.values(imagesOf(version));

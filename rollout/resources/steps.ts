@@ -41,7 +41,7 @@ export const defineRollingStep = (
     return changes;
   },
 
-  triggers: ["former", "surplus", "unrecorded"],
+  triggers: ["former", "restart", "surplus", "unrecorded"],
   bookkeeping: { inputs: ["versions"], action: "drain a group of nodes for the new version" },
 
   async apply(news, context, last) {
@@ -128,7 +128,7 @@ function hasNewVersion(
   news: GroupProperties,
   stages: WaitingStages,
 ): boolean {
-  if (news.unrecorded) return true;
+  if (news.restart || news.unrecorded) return true;
   if (last) return listChangedVersions(last, news).length > 0;
   // A new step has no version to compare with, so it follows the step before it.
   return stages.find(news) !== undefined && news.__existing.length > 0;

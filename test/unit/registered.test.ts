@@ -17,6 +17,9 @@ import { Lab, LoadBalancedSite } from "../../sdk/sites";
 import { createTestCertificate } from "../support/data/certificate";
 import { LAB, SWARM_LAB } from "../support/data/labConfig";
 
+// The snapshots must not depend on the commit of this checkout.
+jest.mock("../../lib/state/commits", () => ({ readCommit: () => undefined }));
+
 const CHECKOUT = process.cwd();
 const FOLDER = mkdtempSync(join(tmpdir(), "registered-"));
 afterAll(() => rmSync(FOLDER, { recursive: true }));

@@ -13,6 +13,7 @@ const TOOL_COMMANDS = [
   "run",
   "node",
   "autoscale",
+  "restart",
   "rollback",
   "update",
   "close",

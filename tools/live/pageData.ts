@@ -46,6 +46,7 @@ export interface ShownNode {
   /** Set if the state is a problem. */
   command?: string;
   version: string;
+  commit?: string;
   address: string;
   kind?: string;
   age?: "old" | "new";

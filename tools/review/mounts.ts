@@ -1,7 +1,7 @@
 /** Pulumi does not compare mounted files. On a server, hosting/checks/mountedFiles.ts reports the same changes. */
 import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { commandToRestartNodes, isWithin } from "../../hosting/checks/mountedFiles";
+import { commandToRestart, isWithin } from "../../hosting/checks/mountedFiles";
 import { listMounts } from "../../hosting/checks/mounts";
 import type { ComposeModel } from "../../hosting/compose/model";
 import type { ComposeServicesInputs } from "../../hosting/resources/servicesInputs";
@@ -14,20 +14,10 @@ export function listMountNotes(
   events: EngineEvent[],
   { changed, root, stack }: { changed: ChangedFile[]; root: string; stack: string },
 ): string[] {
-  const {
-    __others: routed = [],
-    __project: project,
-    __web: web,
-  }: Partial<ComposeServicesInputs> = events
-    .map(({ resourcePreEvent }) => resourcePreEvent?.metadata.new)
-    .find((resource) => resource?.type === "lab:index:ComposeServices")?.inputs ?? {};
-  const commandToRestart = (name: string) => {
-    if (name === web) return commandToRestartNodes("", stack);
-    if (routed.includes(name)) return commandToRestartNodes(`.${name}`, stack);
-    // With `appProject`, the compose file names another site's project.
-    const option = project === model.name ? "" : ` -p ${project}`;
-    return `docker compose${option} restart --no-deps ${name}`;
-  };
+  const { __others: routed = [], __web: web }: Partial<ComposeServicesInputs> =
+    events
+      .map(({ resourcePreEvent }) => resourcePreEvent?.metadata.new)
+      .find((resource) => resource?.type === "lab:index:ComposeServices")?.inputs ?? {};
 
   const notes = new Set<string>();
   for (const { name, path } of listMounts({ compose: { model } })) {
@@ -40,7 +30,9 @@ export function listMountNotes(
         ? "Unless the update replaces the container, it keeps the old content until you run"
         : "It sees the change as soon as the server has it, without a check. If the program does not reload its files, run";
     const cost = name === web || routed.includes(name) ? "" : " this, which interrupts the service";
-    notes.add(`${name} mounts ${formatList(files)}. ${effect}${cost}: ${commandToRestart(name)}`);
+    notes.add(
+      `${name} mounts ${formatList(files)}. ${effect}${cost}: ${commandToRestart(name, stack)}`,
+    );
   }
   return [...notes];
 }

@@ -1,5 +1,4 @@
 /** Decides what `rollback` does unless the user chooses a version. Pure functions. */
-import { RESTART_VARIABLE } from "../../hosting/release/outsideImage";
 import { hasUnfinishedUpdate } from "../../hosting/release/record";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf, listChanged } from "../../lib/settings/version";
@@ -28,7 +27,7 @@ export interface Circumstances {
 const hasUnreleasedVariable = ({ appEnv, nodeEnv }: Circumstances) =>
   nodeEnv !== undefined &&
   Object.entries(appEnv)
-    .filter(([name, value]) => name !== RESTART_VARIABLE && !value.startsWith("{"))
+    .filter(([, value]) => !value.startsWith("{"))
     .some(([name, value]) => !nodeEnv.includes(`${name}=${value}`));
 
 export function decideDefault(

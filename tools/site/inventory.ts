@@ -19,6 +19,7 @@ import {
   toShortId,
   type LabContainer,
 } from "../../lib/status/containers";
+import { nameCommit } from "../../lib/state/commits";
 import type { HostingState } from "../../hosting/state";
 import { isUpdating, wasInterrupted } from "../stack/lock";
 import { listRefused, type RefusedImage } from "./imageMarks";
@@ -53,6 +54,8 @@ export interface SiteInventory {
   services?: ServiceContainer[];
   /** Running containers of `docker compose up` whose services have nodes. */
   secondCopies?: ServiceContainer[];
+  /** The name of the commit from which an image was built, by the image's short id. */
+  commits?: Record<string, string>;
   /** Name of the web service in the compose file. */
   web?: string;
   /** Names of the services that should be running, but are not. */
@@ -119,6 +122,7 @@ export async function inspectLab(
   const isLocked = isUpdating(stack);
   const lab = {
     ...toSiteInventory({ id, stack }, network, containers),
+    commits: nameCommits(state),
     web: recorded?.web,
     services: others,
     secondCopies: started.filter(
@@ -151,6 +155,13 @@ export async function inspectLab(
       ...lab.containers,
     ]),
   };
+}
+
+function nameCommits({ release }: HostingState): Record<string, string> {
+  const commits = Object.entries(release?.__commits ?? {});
+  return Object.fromEntries(
+    commits.map(([image, commit]) => [toShortId(image)!, nameCommit(commit)]),
+  );
 }
 
 /** @throws Error if no declared node exists */

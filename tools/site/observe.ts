@@ -116,9 +116,9 @@ export async function followLab(
     const model = await buildModel(lab, cluster, report);
     const hasUpdateEnded = wasUpdating && !isRunning(model.update);
     wasUpdating = isRunning(model.update);
-    // The update has changed what the state says about the services.
-    if (hasUpdateEnded && lab.web) stack.discardState();
-    const isStale = (hasUpdateEnded && lab.web) || !isSameStep(report, recorder.report);
+    // The update has changed what the state says about the services and the commits.
+    if (hasUpdateEnded) stack.discardState();
+    const isStale = hasUpdateEnded || !isSameStep(report, recorder.report);
     return isStale ? undefined : model;
   };
   while (!signal.aborted) {

@@ -13,7 +13,7 @@ import type { SiteInventory } from "./inventory";
 export interface LabModel extends Nodes {
   stack: string;
   /** The other compose services, with Docker's status text. */
-  services?: { name: string; state: string; version: string }[];
+  services?: { name: string; state: string; version: string; commit?: string }[];
   problems: Problem[];
   /** The update that runs, or the last one; absent if nothing is known. */
   update?: SiteUpdate;
@@ -41,13 +41,18 @@ export function buildSiteModel(site: Observation): LabModel {
     ...(isRunning(update) ? [] : listUnfinished(site)),
   ];
   const suspended = isRunning(update) ? listSuspended(site) : [];
+  const addCommit = <T extends { version: string }>(item: T): T => {
+    const commit = site.commits?.[item.version];
+    return commit ? { ...item, commit } : item;
+  };
   const model = {
     stack,
     ...shown,
+    nodes: shown.nodes.map(addCommit),
     ...(services.length > 0 && {
-      services: services.map(({ image = "-", name, status }) => {
-        return { name, state: status, version: image };
-      }),
+      services: services.map(({ image = "-", name, status }) =>
+        addCommit({ name, state: status, version: image }),
+      ),
     }),
     problems,
     ...(update && { update }),

@@ -183,9 +183,9 @@ export function formatUpdateTitle(update: SiteUpdate): string {
 
 /** Such as `Serving now: s1 and s2 (previous version, image 0123456789ab).` */
 function formatServing(nodes: LabNode[]): string {
-  const groups = Map.groupBy(nodes.filter(receivesRequests), ({ age, version }) => {
+  const groups = Map.groupBy(nodes.filter(receivesRequests), ({ age, commit, version }) => {
     const which = age && (age === "old" ? "previous version, " : "new version, ");
-    return `${which ?? ""}image ${version}`;
+    return `${which ?? ""}${commit ? `commit ${commit}` : `image ${version}`}`;
   });
   const parts = [...groups].map(
     ([version, members]) => `${formatList(members.map(({ name }) => name))} (${version})`,

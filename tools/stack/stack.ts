@@ -79,7 +79,17 @@ export class Stack {
 
   /** @throws if a newer version of this program wrote the state */
   async readState(): Promise<HostingState> {
-    const resources = await this.readResources();
+    return this.toState(await this.readResources());
+  }
+
+  /** Like {@link readState}, with the values of the secrets, among which is the released compose file. */
+  async readStateWithSecrets(): Promise<HostingState> {
+    const text = await runPulumi(["stack", "export", "--show-secrets", "--stack", this.name]);
+    const { resources } = parseStackExport(text, { hasSecrets: true });
+    return this.toState(resources.filter((resource) => !resource.delete));
+  }
+
+  private toState(resources: StoredResource[]): HostingState {
     return readHostingState(parseStackState(resources, this.name, this.chooseSite(resources)));
   }
 

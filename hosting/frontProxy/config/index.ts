@@ -5,6 +5,7 @@ import { finalBaseOf } from "../../compose/webService";
 import { listCommandLines, listInstructions } from "../dockerfile";
 import { ProxyFiles, Unreadable } from "../files";
 import { CADDY_FILES, readCaddy } from "./caddy";
+import { linkDefaultSite } from "./debianSite";
 import {
   OBSTACLES,
   parseUpstream,
@@ -113,6 +114,7 @@ function read(model: ComposeModel, name: string): Reading {
 
   const isTraefik = image.endsWith("traefik");
   const files = new ProxyFiles(model, name, isTraefik ? TRAEFIK_FOLDERS : CONFIGURATION_FOLDERS);
+  linkDefaultSite(service, files);
   const reader = isTraefik
     ? undefined
     : READERS.find(({ paths }) => files.list(paths).length > 0)?.read;

@@ -20,6 +20,7 @@ const SUCCESSES: Record<string, RegExp> = {
   "show stat": /^# pxname,/,
   "show servers state": /^1\n# be_/,
   "show table": /^# table: /,
+  "show map": /^(0x|$)/,
   "show sess": /^(0x|$)/,
   [DUMP_COUNTERS]: /^#fe /,
   "add server": /^New server registered\.$/,

@@ -28,7 +28,7 @@ import {
 } from "./readiness";
 import { readConfigured, type Reconciler } from "./reconciler";
 import { disableChecks, markHealthy, setState } from "./servers";
-import { PAGE_LOAD_MS, pairNodes, Successors } from "./successors";
+import { PAGE_LOAD_MS, pairNodes, Successors, UNCOUNTED_ROUND } from "./successors";
 import { waitForLastRequests, waitForQuietMoment, type Switches } from "./switchover";
 
 /** What the operations of one request share. */
@@ -122,7 +122,7 @@ export class Rolls {
       case "admit":
         return this.admit(operation, roll);
       case "canary":
-        return this.tryVersion(operation, roll);
+        return this.tryVersion(operation, roll).finally(() => this.setRound(roll));
       case "drain":
         return this.drain(operation, roll);
     }
@@ -137,6 +137,7 @@ export class Rolls {
     if (kind === "canary" || isCheckOutdated) {
       // HAProxy learns of a new version only once it is ready, because an unhealthy server can get requests too.
       await waitUntilHealthy(nodes, () => health, wait);
+      if (kind === "canary") await this.setRound(roll, UNCOUNTED_ROUND);
       await this.declare(pushed, "replaced nodes");
       await waitUntilApplied(nodes, wait);
       await this.reconciler.finish();
@@ -148,6 +149,11 @@ export class Rolls {
       await waitUntilServing({ ...pushed, nodes }, worker, wait, this.switches.catchingUp);
     }
     return { notes: [], warnings: await this.switches.end(nodes) };
+  }
+
+  /** A round lasts for as long as a canary can get requests, so that no cache stores its responses. */
+  private async setRound({ node }: Roll, round?: string): Promise<void> {
+    await this.successors.beginRound(node, round).catch(tolerate("unavailable", "undeclared"));
   }
 
   /** Admits the first nodes with a new version. Records the release if they pass the canary check, or removes them. */

@@ -9,6 +9,9 @@ const CLIENT_GROUPS = [0, 1, "new"] as const;
 /** Time for a browser that has just loaded a page to request the page's assets. */
 export const PAGE_LOAD_MS = 1000;
 
+/** The round of the requests that a canary can get before and after the comparison, which does not count them. */
+export const UNCOUNTED_ROUND = "uncounted";
+
 /** Sends the sticky clients of one node to another. */
 export interface Move {
   from: string;
@@ -54,10 +57,16 @@ export class Successors {
     await writeMaps(suffixOf(node), { moves: [] }).catch(tolerate("unavailable", "undeclared"));
   }
 
-  /** Makes HAProxy count the following requests of a service under this round. Without a round, the check is over. */
+  /**
+   * Makes HAProxy count the following requests of a service under this round, and mark their responses as private.
+   * Without a round, the check is over.
+   */
   async beginRound(node: string, round?: string): Promise<void> {
     const map = `virt@round${suffixOf(node)}`;
-    await sendCommands([`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : [])]);
+    // A response between `clear` and `add` would not be marked.
+    const [entries] = await sendCommands([`show map ${map}`]);
+    const verb = entries.trim() === "" ? "add" : "set";
+    await sendCommands([round ? `${verb} map ${map} name ${round}` : `clear map ${map}`]);
   }
 }
 

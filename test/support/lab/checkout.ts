@@ -144,6 +144,13 @@ export class LabCheckout {
     return () => writeFileSync(path, before);
   }
 
+  /** Commits all files, in a new repository if the copy has none. @returns the short hash */
+  async commit(): Promise<string> {
+    const commit = "git -c user.name=a -c user.email=a@b commit --quiet --message 'A change'";
+    await this.shell(`git init --quiet; git add --all; ${commit}`);
+    return (await this.shell("git rev-parse --short HEAD")).output.trim();
+  }
+
   /** Runs a Pulumi command in the copy, as `npx pulumi` does. */
   pulumi(...args: string[]): Promise<Outcome> {
     return this.execute('exec tools/pulumi/pulumi "$@" --non-interactive 2>&1', args);

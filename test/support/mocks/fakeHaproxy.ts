@@ -130,7 +130,7 @@ export class FakeHaproxy {
     if (command.startsWith("show stat -1 1")) return "# pxname,svname,status,scur";
     if (command === "show proc") return "#<PID> <type>";
     if (command.startsWith("show table ")) return "# table: any";
-    if (/^(add|clear) map |^show sess/.test(command)) return "";
+    if (/^(add|clear|show) map |^show sess/.test(command)) return "";
     if (command === "dump stats-file") return "#fe guid\n\n#be guid";
     const [, verb, name, rest] = /^(.*) nodes\/(\S+) ?(.*)$/.exec(command) ?? [];
     const server = this.servers.get(name);

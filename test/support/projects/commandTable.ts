@@ -66,6 +66,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   open: { calls: [{ says: /The site is open/ }], except: ON_SWARM },
   update: { calls: [{ says: /No newer images/ }] },
   repair: { calls: [{ says: /state matches what Docker runs|Resources:/ }] },
+  restart: { calls: [{ says: /Done: replaced s1/ }], except: { ...IN_PROGRAM, ...ON_SWARM } },
   // Only the compose project has two versions, because its image is built in a second.
   rollback: {
     calls: [{ args: ["--yes"], says: /The site stays on this version/ }],

@@ -1,11 +1,8 @@
-import {
-  createSelection,
-  isPassedCheck,
-  parseCentralLines,
-  parseLine,
-  parseRange,
-  parseSince,
-} from "../../../tools/logs";
+import { stripVTControlCharacters } from "node:util";
+import { createSelection } from "../../../tools/logs";
+import { createFormatter, formatTime, isPassedCheck, parseLine } from "../../../tools/logs/lines";
+import { formatEnd, parseRange, parseTime } from "../../../tools/logs/range";
+import { parseCentralLines } from "../../../tools/logs/read";
 
 test("the time that s6 wrote is removed, because Docker adds the same time", () => {
   const time = "2026-01-02T03:04:05.123456789Z";
@@ -26,15 +23,67 @@ test("a line of the log collector has the name of its file and the time that s6 
   ]);
 });
 
-test.each([
-  ["30s", 970],
-  ["5m", 700],
-  ["0h", 1000],
-])("--since %s", (text, seconds) => expect(parseSince(text, 1_000_400)).toBe(seconds));
+const NOW = Date.UTC(2027, 0, 8, 12);
+const ago = (seconds: number) => NOW / 1000 - seconds;
+const inLocalTime = (hour: number, minute = 0, second = 0) =>
+  new Date(2027, 0, 7, hour, minute, second).getTime() / 1000;
 
-test.each(["5", "5 m", "-5m", "yesterday"])("--since %s is refused", (text) =>
-  expect(() => parseSince(text)).toThrow(`--since: got ${text}, expected a time such as`),
+test.each([
+  ["30s", ago(30)],
+  ["1h30m", ago(5400)],
+  ["1.5h", ago(5400)],
+  ["500ms", ago(0.5)],
+  ["2d", ago(172_800)],
+  ["99999d", 0],
+  ["2027-01-07", inLocalTime(0)],
+  ["2027-01-07T15", inLocalTime(15)],
+  ["2027-01-07T15:04", inLocalTime(15, 4)],
+  ["2027-01-07 15:04:05.250", inLocalTime(15, 4, 5) + 0.25],
+  ["2027-01-08T11:00:00Z", ago(3600)],
+  ["2027-01-08T11:00:00.500000000Z", ago(3599.5)],
+  ["2027-01-08T13:00+02:00", ago(3600)],
+  ["2027-01-08Z", ago(43_200)],
+  ["1799400000.25", 1_799_400_000.25],
+])("--since %s is read as `docker logs` reads it", (text, seconds) =>
+  expect(parseTime("--since", text, NOW)).toBe(seconds),
 );
+
+test.each(["", "5 m", "-5m", "1h30", "yesterday", "15:00", "2027-02-30", "2027-01-07T25:00"])(
+  "--until %j is refused",
+  (text) =>
+    expect(() => parseTime("--until", text)).toThrow(`--until: got ${text}, expected a duration`),
+);
+
+test("a period that ends before it begins is refused", () => {
+  expect(() => parseRange({ since: "1h", until: "2h" })).toThrow(
+    "--until: got 2h, expected a later time than --since 1h",
+  );
+});
+
+test("a period includes its last instant", () => {
+  const end = formatEnd(parseRange({ until: "2027-01-07T15:00Z" }));
+  const times = ["2027-01-07T15:00:00.000000000Z", "2027-01-07T15:00:00.000000001Z"];
+  expect(times.map((time) => time <= end)).toEqual([true, false]);
+});
+
+test("a line has its date unless it is from today, in local time", () => {
+  const now = new Date(2027, 0, 8, 0, 5);
+  const times = [
+    new Date(2027, 0, 8, 0, 0, 1, 7),
+    new Date(2027, 0, 7, 23, 59),
+    new Date(2026, 0, 8),
+  ];
+  expect(times.map((time) => formatTime(time.toISOString(), now))).toEqual([
+    "00:00:01.007",
+    "2027-01-07 23:59:00.000",
+    "2026-01-08 00:00:00.000",
+  ]);
+});
+
+test("--timestamps shows the engine's own timestamp", () => {
+  const line = { name: "s1", text: "ready", time: "2026-01-02T03:04:05.123456789Z" };
+  expect(stripVTControlCharacters(createFormatter(4, true)(line))).toBe(`${line.time} s1    ready`);
+});
 
 test.each([
   ['"GET /?health-check HTTP/1.1" 200', undefined, true],
@@ -55,6 +104,7 @@ test.each([
   ['Started GET "/?health-check" for 10.0.0.2', undefined, true],
   ['  Parameters: {"health-check"=>nil}', undefined, true],
   ["GET /ready timed out", "/ready", false],
+  ['haproxy: 10.0.0.2 [08/Jan/2027:17:25:11.123] GET "/health-check-tips" 200 1 ms', "", false],
   ["    at ping (/srv/health-check.js:200:7)", undefined, false],
   ['connect() failed (111: Connection refused), request: "GET /?health-check HTTP/1.1"', "", false],
 ])(
@@ -82,5 +132,6 @@ test("--tail limits the lines, also together with --since", () => {
     Infinity,
     5,
   ]);
+  expect(parseRange({ until: "1h" }).count).toBe(Infinity);
   expect(() => parseRange({ tail: "ten" })).toThrow("--tail: got ten, expected a number");
 });

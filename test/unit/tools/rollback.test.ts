@@ -261,7 +261,6 @@ describe.each<[string, Partial<RecordedResource>[]]>([
 test.each([
   ["a rejected value", { MODE: "b" }, 2],
   ["the released value", { MODE: "a" }, 1],
-  ["a restart", { RESTARTED: "today" }, 1],
   ["a secret, or a routed service", { KEY: { secure: "v1:x" }, api: { MODE: "b" } }, 1],
 ])("if appEnv has %s", async (_, appEnv, version) => {
   writeFileSync(file, `${SETTINGS}  shop:appEnv: ${JSON.stringify(appEnv)}\n`);

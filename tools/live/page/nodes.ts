@@ -24,8 +24,13 @@ function formatRate(traffic?: Traffic): string {
   return errors > 0 ? formatErrors(errors) : formatRequests(requests);
 }
 
+function formatVersion({ commit, version }: ShownNode): string {
+  if (version === "-") return "no container";
+  return commit ? `commit ${commit}` : `image ${version}`;
+}
+
 function renderNode(node: ShownNode, hasJourney: boolean): HTMLElement {
-  const { address, age, command, hue, journey, kind = "", name, reason, state, version } = node;
+  const { address, age, command, hue, journey, kind = "", name, reason, state } = node;
   const tags = [
     age && element(`span.tag.${age}`, `${age} version`),
     KINDS[kind] && element("span.tag", KINDS[kind]),
@@ -34,7 +39,7 @@ function renderNode(node: ShownNode, hasJourney: boolean): HTMLElement {
     "li",
     element("p", element("b", name), " ", element(`span.state.${state}`, state)),
     element("p.soft", element("span", address), " ", element("span", formatRate(node.traffic))),
-    element("p.soft", element("span", version === "-" ? "no container" : `image ${version}`)),
+    element("p.soft", element("span", formatVersion(node))),
   );
   const shownTags = tags.filter((tag) => tag instanceof HTMLElement);
   if (shownTags.length > 0) item.append(element("p.tags", ...shownTags));

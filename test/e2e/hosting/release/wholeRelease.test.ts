@@ -158,6 +158,6 @@ test("without .env, review names a mounted file, and a compose file that it has 
   expect(review).toContain("Only partly examined.");
   expect(review).toContain("Changed, with an unknown effect: production.yaml");
   expect(review).toContain(
-    "old content until you run this, which interrupts the service: docker compose restart --no-deps redis",
+    "old content until you run this, which interrupts the service: npx scaling-lab restart redis --stack",
   );
 });

@@ -7,6 +7,7 @@ import {
   terminalOf,
 } from "../../../support/lab/dashboard";
 import { SwarmLab } from "../../../support/lab/swarmLab";
+import { underFewVisitors } from "../../../support/traffic/fewVisitors";
 
 let swarm: SwarmLab;
 let dashboard: Dashboard;
@@ -36,6 +37,29 @@ test("a release shows no problem, and claims neither spare nodes nor a canary ch
   for (const { text } of recording.frames) expect(text).not.toMatch(/spare|canary/i);
 });
 
+test("a release is named by its commit, also after the command that `restart` names", async () => {
+  swarm.lab.edit("images/webapp/Dockerfile", /$/, "LABEL committed=1\n");
+  const commit = await swarm.lab.commit();
+  await swarm.lab.up();
+  const { code, output } = await swarm.command("restart");
+  expect(code).toBe(1);
+  const [command] = /docker service update .*/.exec(output)!;
+
+  const before = await swarm.readTasks();
+  const restart = ["s1", "s2"].map((name) => command.replace("NAME", swarm.service(name)));
+  const { lost } = await underFewVisitors(
+    Number(new URL(swarm.machines[0].url).port || 80),
+    async () => (await swarm.lab.shell(restart.join("; "))).output,
+    { place: { host: new URL(swarm.machines[0].url).hostname } },
+  );
+  expect(lost).toEqual([]);
+  const after = await swarm.readTasks();
+  expect([after.s1 === before.s1, after.s2 === before.s2]).toEqual([false, false]);
+  await swarm.awaitAgreement();
+  expect((await dashboard.status()).output).toMatch(new RegExp(`^s2 +serving +${commit} `, "m"));
+  await swarm.lab.succeed("preview", "--expect-no-changes");
+});
+
 test("a change of the balancers shows no problem", async () => {
   await swarm.lab.configure("serverTimeout", 45_000);
   const recording = await record(() => swarm.lab.up());
@@ -44,7 +68,7 @@ test("a change of the balancers shows no problem", async () => {
 });
 
 test("a release that crashes is shown as rejected, with the version that serves", async () => {
-  const [{ version }] = dashboard.last.snapshot.nodes;
+  const [{ commit, version }] = dashboard.last.snapshot.nodes;
   const crash = 'ENTRYPOINT ["sh", "-c", "echo bad setting; exit 1"]\n';
   const undo = swarm.lab.edit("images/webapp/Dockerfile", /$/, crash);
   const recording = await record(() => swarm.lab.pulumi("up", "--yes", "--skip-preview")).finally(
@@ -54,7 +78,9 @@ test("a release that crashes is shown as rejected, with the version that serves"
   for (const text of [recording.frames.at(-1)!.text, recording.statuses.at(-1)!.output]) {
     expect(text).toMatch(/The release was rejected[^]*s1 keeps crashing/);
     expect(text).not.toContain("bad setting");
-    expect(text).toContain(`Serving now: s1 and s2 (image ${version}).`);
+    expect(text).toContain(
+      `Serving now: s1 and s2 (${commit ? `commit ${commit}` : `image ${version}`}).`,
+    );
   }
   expectNoSecondUpdate(recording);
 });

@@ -23,7 +23,7 @@ test.each(NAMES)(
     expect(listUnsupported(declared)).toEqual(refused);
     for (const kind of refused) {
       expect(() => requireSupport(name, declared, kind)).toThrow(
-        /nothing was changed\. .*: (npx|--stack) /,
+        /nothing was changed\. .*: (npx|docker|--stack) /,
       );
     }
   },

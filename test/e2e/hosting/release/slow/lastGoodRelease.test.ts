@@ -83,7 +83,7 @@ describe("a site with a worker and a job", () => {
 
     test.step("a release of code, a restart and scaling, rollback restores the code", async () => {
       await release("4");
-      await site.type('npx pulumi config set --path appEnv.RESTARTED "$(date)"', UP);
+      await site.type("npx scaling-lab restart");
       await site.type("npx pulumi config set nodeCount 1", UP);
       await expectNoLoss(() => site.type(ROLLBACK));
       await expectEverywhere("3");

@@ -1,0 +1,63 @@
+/** The git commits from which the images of a site were built. They name the versions for people. */
+import { spawnSync } from "node:child_process";
+import { posix, relative } from "node:path";
+import { readIgnored } from "../engine/dockerignore";
+import type { SourceFolder } from "./fileSources";
+
+export interface Commit {
+  /** Abbreviated. */
+  hash: string;
+  /** One line without control characters. */
+  subject: string;
+  /** Set if the build used files that differ from the commit. */
+  isDirty?: true;
+}
+
+/** By image id; on a Swarm by the image's name in the registry. */
+export type Commits = Record<string, Commit>;
+
+/** Pulumi writes its whole state after each step, and git allows a subject of any length. */
+const MAX_SUBJECT_LENGTH = 200;
+
+/** Such as `4be1f2c`, or `4be1f2c-dirty` as with `git describe --dirty`. */
+export const nameCommit = ({ hash, isDirty }: Commit): string => (isDirty ? `${hash}-dirty` : hash);
+
+/** @returns undefined if git fails, or is not installed */
+function queryGit(folder: string, ...args: string[]): string | undefined {
+  const options = { cwd: folder, encoding: "utf8", maxBuffer: Infinity } as const;
+  const flags = ["--no-optional-locks", "--literal-pathspecs"];
+  const { status, stdout } = spawnSync("git", [...flags, ...args], options);
+  return status === 0 ? stdout : undefined;
+}
+
+/**
+ * The commit that is checked out in the first folder, which need not be in the same repository as the Pulumi project.
+ *
+ * @param folders the files of one image
+ * @returns undefined unless git tracks files in that folder
+ */
+export function readCommit(folders: SourceFolder[]): Commit | undefined {
+  const folder = folders[0]?.folder;
+  if (folder === undefined || !queryGit(folder, "ls-tree", "--name-only", "HEAD")) return undefined;
+  const line = queryGit(folder, "log", "-1", "--no-show-signature", "--format=%h %s") ?? "";
+  const [, hash, text] = /^([0-9a-f]+) (.*)/s.exec(line) ?? [];
+  if (!hash) return undefined;
+  const characters = [...text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ").trim()];
+  const subject = characters.slice(0, MAX_SUBJECT_LENGTH).join("");
+  return { hash, subject, ...(folders.some(hasUncommittedChanges) && { isDirty: true }) };
+}
+
+/** Only the files of the build count, so that `pulumi config set` in the same repository marks no version. */
+function hasUncommittedChanges(source: SourceFolder): boolean {
+  const { folder, ignored = readIgnored(source) } = source;
+  const dockerfile = relative(folder, source.dockerfile);
+  const prefix = queryGit(folder, "rev-parse", "--show-prefix")?.trimEnd() ?? "";
+  const options = ["--porcelain", "-z", "--no-renames", "--untracked-files=all"];
+  const status = queryGit(folder, "status", ...options, "--", ".", dockerfile) ?? "";
+  // Each entry has two letters and a space before its path, which is relative to the root of the repository.
+  return status
+    .split("\0")
+    .filter(Boolean)
+    .map((entry) => posix.relative(`/${prefix}`, `/${entry.slice(3)}`))
+    .some((path) => path === dockerfile || !ignored.has(path));
+}

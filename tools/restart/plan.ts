@@ -1,0 +1,84 @@
+/** Decides what `restart` restarts. Pure functions. */
+import type { ComposeModel } from "../../hosting/compose/model";
+import { selectReplicas, type Replica } from "../../hosting/compose/replicas";
+import type { Project } from "../../hosting/release/project";
+import { mayBeJob } from "../../hosting/release/roles";
+import { parseUrn } from "../../lib/provider/protocol";
+import { suffixOf } from "../../lib/settings/nodeName";
+import type { StackState } from "../../lib/state/stackState";
+import { UsageError } from "../cli/usageError";
+
+export interface RestartPlan {
+  /** The services whose containers are restarted, in this order. */
+  services: string[];
+  /** The services whose nodes are replaced after that; see `suffixOf`. */
+  suffixes: string[];
+}
+
+/** Docker Compose also restarts the services that have `restart: true` for this one in their `depends_on`. */
+function listRestartedWith(name: string, { services }: Pick<ComposeModel, "services">): string[] {
+  const dependents = Object.keys(services).filter(
+    (other) => services[other].depends_on?.[name]?.restart,
+  );
+  const all = [name, ...dependents.flatMap((other) => listRestartedWith(other, { services }))];
+  // A service that depends on several of them comes after the last one.
+  return all.filter((service, i) => all.lastIndexOf(service) === i);
+}
+
+/**
+ * @param replicas the containers of the project's services
+ * @throws UsageError for an unknown service, and for a job
+ */
+export function planServiceRestart(
+  name: string,
+  { model, nodeServices, roles }: Project,
+  replicas: Replica[],
+): RestartPlan {
+  const toSuffix = (service: string) => (service === nodeServices[0] ? "" : `.${service}`);
+  if (nodeServices.includes(name)) return { services: [], suffixes: [toSuffix(name)] };
+
+  const isJob = (service: string) => {
+    const own = selectReplicas(replicas, service);
+    const isRunning = own.some(({ State }) => State.Running);
+    return !roles[service].shouldRun || (!isRunning && mayBeJob(roles[service], own));
+  };
+  if (!Object.hasOwn(roles, name)) {
+    const names = Object.keys(roles).filter(
+      (other) => nodeServices.includes(other) || !isJob(other),
+    );
+    throw new UsageError(`SERVICE: got ${name}, expected one of: ${names.sort().join(", ")}`);
+  }
+  if (isJob(name)) {
+    throw new UsageError(explainJob(name, roles[name].shouldRun, selectReplicas(replicas, name)));
+  }
+  const all = listRestartedWith(name, model);
+  return {
+    services: all.filter((service) => !nodeServices.includes(service) && !isJob(service)),
+    suffixes: all.filter((service) => nodeServices.includes(service)).map(toSuffix),
+  };
+}
+
+function explainJob(name: string, isInDoubt: boolean, [replica]: Replica[]): string {
+  const problem = `SERVICE: got ${name}, expected a service that keeps running.\n`;
+  if (isInDoubt && replica) {
+    return `${problem}It has exited, and may be a job. If it is none, run:\n  docker start ${replica.Name.slice(1)}`;
+  }
+  return `${problem}It is a job, which only a deployment runs.`;
+}
+
+/** The lab's nodes are containers of the Docker provider. */
+const NODE_TYPE = /WebApp\$(docker:index\/container:Container|lab:index:ComposeNode)::/;
+const ROLLOUT_TYPES = ["lab:index:RollingStep", "lab:index:SpareNodes", "lab:index:HaproxyConfig"];
+
+/**
+ * The options that limit an update to the nodes and their rollout, and replace the nodes of these services. Pulumi
+ * leaves every other resource as the state has it, so nothing is built, no job runs, and the history of versions stays.
+ */
+export function listTargetOptions({ nodeIds = {}, resources }: StackState, suffixes: string[]) {
+  return resources.flatMap(({ type, urn }) => {
+    const { name } = parseUrn(urn);
+    const isNode = NODE_TYPE.test(urn) && name in nodeIds;
+    if (isNode && suffixes.includes(suffixOf(name))) return ["--target-replace", urn];
+    return isNode || ROLLOUT_TYPES.includes(type) ? ["--target", urn] : [];
+  });
+}
