@@ -75,7 +75,7 @@ export default command({
     ...EVERY_KIND,
     program: {
       instead:
-        "To replace the nodes through a rollout, run: npx pulumi up --replace '**WebApp$lab:index:ComposeNode::*'",
+        "To replace the nodes through a rollout, run: npx pulumi up --replace '**WebApp$**Node::*' --replace '**WebApp$**Container::*'",
     },
     swarm: {
       instead:

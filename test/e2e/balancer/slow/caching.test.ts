@@ -83,7 +83,8 @@ scenario("behind a caching nginx", (test) => {
     site.configure({ nodeCount: 2, accessLog: "true", haproxyLines: "../rules.cfg" });
     await site.type(UP);
     site.write({ "nginx.conf": formatNginxConfig(site.ports.nodePorts, site.ports.httpPort) });
-    const options = `--name e2e-cached-cdn --network host --volume "$PWD/nginx.conf:/nginx.conf"`;
+    // With the labels of its image, the container would count as a copy of the web service.
+    const options = `--label com.docker.compose.project=cdn --name e2e-cached-cdn --network host --volume "$PWD/nginx.conf:/nginx.conf"`;
     await site.run(
       `docker run --detach ${options} e2e-cached-web nginx -c /nginx.conf -g 'daemon off;'`,
     );

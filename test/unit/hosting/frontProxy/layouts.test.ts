@@ -301,3 +301,53 @@ test.each<[string, Layout, string]>([
   expect(readProxyConfig(model, "gate").upstreams).toEqual([]);
   expect([choose(model), findBypass(model)]).toEqual(["asks", expect.stringContaining(reason)]);
 });
+
+describe("nginx's sites-available", () => {
+  const COPY = "COPY site /etc/nginx/sites-available/default";
+  const build = (lines: string, more: Layout = {}, base = "debian"): Layout => ({
+    ...more,
+    files: {
+      Dockerfile: `FROM ${base}\n${lines}\nCMD ["nginx", "-g", "daemon off;"]`,
+      site: server(),
+      default: server(),
+      other: server("api:4000"),
+      ...more.files,
+    },
+  });
+  const LINK = "ln -s /etc/nginx/sites-available/default /etc/nginx/sites-enabled/";
+  const REMOVE = "rm /etc/nginx/sites-enabled/default";
+
+  test.each<[string, Layout, string[]]>([
+    ["Debian's link", build(COPY), ["web"]],
+    ["a copy into the folder", build("COPY default /etc/nginx/sites-available"), ["web"]],
+    ["a mount", build("", { mounts: ["./site:/etc/nginx/sites-available/default"] }), ["web"]],
+    ["a file without a link", build(`${COPY}\nCOPY other /etc/nginx/sites-available/`), ["web"]],
+    ["a removed link", build(`${COPY}\nRUN true && ${REMOVE}`), []],
+    ["an emptied folder", build(`${COPY}\nRUN rm -f /etc/nginx/sites-enabled/*`), []],
+    ["a link that is made again", build(`${COPY}\nRUN ${REMOVE}; ${LINK}`), ["web"]],
+    [
+      "a link to another site",
+      build(`${COPY}\nRUN ln -sf /srv/a /etc/nginx/sites-enabled/default`),
+      [],
+    ],
+    ["a further link", build(`${COPY}\nRUN ln -s /srv/a /etc/nginx/sites-enabled/`), ["web"]],
+    ["a replaced link", build(`${COPY}\nCOPY other /etc/nginx/sites-enabled/default`), ["api"]],
+    [
+      "a mount over the link",
+      build(COPY, {
+        files: { "on/a": server("api:4000") },
+        mounts: ["./on:/etc/nginx/sites-enabled"],
+      }),
+      ["api"],
+    ],
+    [
+      "an nginx.conf that includes no site",
+      build(`${COPY}\nCOPY other /etc/nginx/nginx.conf`),
+      ["api"],
+    ],
+    ["the image of nginx, which has no link", build(COPY, {}, "nginx:1"), []],
+  ])("with %s", (_, layout, services) => {
+    const { upstreams } = readProxyConfig(writeProject(layout), "gate");
+    expect(upstreams.map(({ service }) => service)).toEqual(services);
+  });
+});

@@ -175,3 +175,27 @@ describe("if no rule decides", () => {
     await expect(promptForWebService(model, undefined, false)).rejects.toThrow(refusal);
   });
 });
+
+const TO_API = "location /api/ { proxy_pass http://api:8000; }";
+
+test.each<[string, string, Service, string[]]>([
+  ["declares no port", TO_API, built(), ["routes.api /api", "appPort.api 8000"]],
+  ["declares that port", TO_API, { ...built(), expose: [8000] }, ["routes.api /api"]],
+  [
+    "declares another port",
+    TO_API,
+    { ...built(), expose: [9000] },
+    ["routes.api /api", "appPort.api 8000"],
+  ],
+  [
+    "gets requests on two ports",
+    `location /api/metrics/ { proxy_pass http://api:9100; } ${TO_API}`,
+    built(),
+    ["routes.api /api", "appPort.api 8000"],
+  ],
+])("init advises a complete route if the service %s", (_, locations, api, commands) => {
+  const content = `server { location / { proxy_pass http://shop:8000; } ${locations} }`;
+  const { notes } = deriveSiteSettings(behindNginx(content, { api, shop: built() }));
+  const advised = notes.flatMap((note) => /^ {2}.*--path (.*)/.exec(note)?.[1] ?? []);
+  expect(advised).toEqual(commands);
+});

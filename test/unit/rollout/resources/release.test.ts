@@ -127,3 +127,42 @@ test("a version without its image stays in the record while an older one does, s
   state = await deploy("v5", state);
   expect(listEarlierVersions(state).map(({ image }) => image)).toEqual(["v4"]);
 });
+
+describe("the commit of an image", () => {
+  /** @param hash the commit that is checked out; undefined in a rollback, and without git */
+  async function deployAt(image: string, hash: string | undefined, last?: State): Promise<State> {
+    mockImages.set(image, mockImages.get(image) ?? []);
+    const __checkedOut = hash ? [{ image, commit: { hash, subject: "" } }] : undefined;
+    const news = { image, __settings: {}, __imageName: "named:dev", __checkedOut } as State;
+    return { ...news, ...((await release.apply!(news, {} as Context, last)) as object) };
+  }
+  const hashesOf = ({ __commits = {} }: State) =>
+    Object.entries(__commits).map(([image, { hash }]) => `${image} ${hash}`);
+
+  test("is no reason for an update", async () => {
+    const last = await deployAt("a", "1");
+    const news = { ...last, __checkedOut: [{ image: "a", commit: { hash: "2", subject: "" } }] };
+    expect(await release.diff!(last, news)).toEqual({});
+  });
+
+  test("stays while the image serves, and through a rollback", async () => {
+    const first = await deployAt("a", "2", await deployAt("a", "1"));
+    const rolledBack = await deployAt("a", undefined, await deployAt("b", "3", first));
+    expect(hashesOf(rolledBack)).toEqual(["a 1", "b 3"]);
+  });
+
+  test("is not invented for an image of an older state", async () => {
+    expect(hashesOf(await deployAt("a", "2", await deployAt("a", undefined)))).toEqual([]);
+  });
+
+  test("is that of the revert which builds an earlier image again", async () => {
+    const second = await deployAt("b", "2", await deployAt("a", "1"));
+    expect(hashesOf(await deployAt("a", "3", second))).toEqual(["a 3", "b 2"]);
+  });
+
+  test("is dropped with its version", async () => {
+    let state: State | undefined;
+    for (let i = 1; i <= 8; i++) state = await deployAt(`named ${i}`, String(i), state);
+    expect(Object.keys(state!.__commits!)).toHaveLength(6);
+  });
+});
