@@ -9,6 +9,7 @@ import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { BALANCER_NAME, NETWORK_NAME } from "../lib/plan/topology";
 import { parseUrn } from "../lib/provider/protocol";
 import type { Context } from "../lib/provider/resourceType";
+import { commandToRepeat } from "../lib/pulumi/restart";
 import { listSiteContainers } from "../lib/status/containers";
 import { diagnose } from "../lib/status/diagnose";
 import { assessNodes, nameAsMembers, type ObservedSite } from "../lib/status/nodes";
@@ -56,7 +57,7 @@ export async function checkSite(balancer: string, check: SiteCheck, context: Con
   const { closedSince } = site.cluster!;
   if (closedSince && !printsOwnWarnings()) log("warning", formatClosedNotice(closedSince));
   if (faults.length > 0) {
-    const hint = "Nothing was reverted. Fix the cause, then run: npx pulumi up";
+    const hint = `Nothing was reverted. Fix the cause, then run: ${commandToRepeat()}`;
     throw new Error([...faults.map(formatProblem), hint].join("\n"));
   }
   return site.containers.length > 0 && assessNodes(site).nodes.some(({ command }) => command);

@@ -3,6 +3,7 @@ import { needsReload } from "../lib/haproxy/needsReload";
 import { matchSiteServers } from "../lib/haproxy/siteServers";
 import { listReplaced } from "../lib/provider/diff";
 import type { Context } from "../lib/provider/resourceType";
+import { readRestart } from "../lib/pulumi/restart";
 import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
 import { WITH_ERRORS } from "../rollout/inputs";
@@ -24,8 +25,8 @@ export interface Serving {
   hasWarned?: boolean;
 }
 
-export const CANARY_CAVEAT =
-  "But the canary check saw errors. To undo the release: npx scaling-lab rollback";
+const CANARY_ERRORS = "But the canary check saw errors.";
+export const CANARY_CAVEAT = `${CANARY_ERRORS} To undo the release: npx scaling-lab rollback`;
 
 /**
  * Such as `Done: added s3. All nodes are healthy.`
@@ -42,7 +43,9 @@ export function formatOutcome(
 ): string {
   const lines = [formatChanges(last, next, others), ...caveats];
   const results = (next.steps ?? []).filter((result) => !last?.steps?.includes(result));
-  if (results.some((result) => result?.endsWith(WITH_ERRORS))) lines.push(CANARY_CAVEAT);
+  if (results.some((result) => result?.endsWith(WITH_ERRORS))) {
+    lines.push(readRestart() ? CANARY_ERRORS : CANARY_CAVEAT);
+  }
   return lines.join("\n");
 }
 

@@ -9,6 +9,8 @@ export interface Restart {
   version: Version;
   /** The services whose nodes are replaced; see `suffixOf`. */
   suffixes: string[];
+  /** Replaces the same nodes again. */
+  command: string;
 }
 
 const VARIABLE = "SCALING_LAB_RESTART";
@@ -21,3 +23,6 @@ export function readRestart(): Restart | undefined {
   const text = process.env[VARIABLE];
   return text ? (JSON.parse(text) as Restart) : undefined;
 }
+
+/** What a message advises after a failure. After a restart, `up` would deploy files that the user has held back. */
+export const commandToRepeat = (): string => readRestart()?.command ?? "npx pulumi up";

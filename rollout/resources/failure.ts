@@ -3,6 +3,7 @@ import { reportedElsewhere } from "../../lib/engine/errors";
 import { formatLog } from "../../lib/engine/logs";
 import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import { CodedError } from "../../lib/provider/failureCode";
+import { commandToRepeat, readRestart } from "../../lib/pulumi/restart";
 import { formatSet, formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatList } from "../../lib/text/formatList";
@@ -25,7 +26,7 @@ export const CANNOT_START =
 
 const PREVIOUS_VERSION = "previous version";
 
-const TO_CONTINUE = "To continue: npx pulumi up";
+const formatContinuation = () => `To continue: ${commandToRepeat()}`;
 
 /** @param details lines on the recovery, which has ended */
 export async function reportFailure(
@@ -91,15 +92,26 @@ async function explainOutage(
   const wasHealthy = before.serving.includes(node) && !before.failing?.includes(node);
   const service = suffixOf(node).slice(1);
   const symptom = serving.length > 0 ? "fails its health check" : "does not start again";
-  return [
+  const lines = [
     `${service ? `The service ${service}` : "The site"} is down: the previous version ${symptom}.`,
     ...formatLog(`${node} (${PREVIOUS_VERSION})`, await tools.containers.readLog(node)),
+  ];
+  if (readRestart()) return [...lines, ...explainFailedRestart(failure)];
+  return [
+    ...lines,
     wasHealthy
       ? "The release may have migrated the data, or changed files that the node mounts, such as its source code. Nothing reverts either."
       : "It was already failing before it was stopped. Either a job or an earlier attempt has migrated the data, or a service such as the database is down.",
     ...explainWayForward(failure),
   ];
 }
+
+const explainFailedRestart = (failure: Failure): string[] => [
+  ...(isFaultOfNodes(failure)
+    ? ["The image is the same, so check the mounted files and the other services."]
+    : []),
+  `To try again: ${commandToRepeat()}`,
+];
 
 function explainWayForward(failure: Failure): string[] {
   const goal = "To deploy the new version after all";
@@ -178,13 +190,15 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   if (isMigration(stage)) return listMigrationHints(rollout, failure);
   if (!isFirstStage(stage)) {
     const replaced = namesOf(successors).join(", ");
-    return [replaced ? `${replaced} already got the new version. ${TO_CONTINUE}` : TO_CONTINUE];
+    const done = replaced && `${replaced} already got the new version. `;
+    return [done + formatContinuation()];
   }
   // In these phases, an old container can be gone.
-  if (phase === "commit" || phase === "replace") return [TO_CONTINUE];
+  if (phase === "commit" || phase === "replace") return [formatContinuation()];
   const untouched = rollout.before.hasOtherServices
     ? "No node of this service was replaced."
     : "No node was replaced.";
+  if (readRestart()) return [untouched, ...explainFailedRestart(failure)];
   if (error instanceof CanaryFailure) {
     return [
       untouched,

@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/control";
 import { isDown, isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
+import { readRestart } from "../../lib/pulumi/restart";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { readySecondsOf, type StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
@@ -155,12 +156,13 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
 
     async compare(nodes, watch, replaces) {
       const compareSeconds = step.__compareSeconds;
+      const isRestart = readRestart() !== undefined;
       const {
         healthyAt,
         warnings = [],
         worse,
       } = await roll(
-        { arrived: nodes, replaces, compareSeconds, patienceMs: watch.patienceMs },
+        { arrived: nodes, replaces, compareSeconds, isRestart, patienceMs: watch.patienceMs },
         watch,
       );
       if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);

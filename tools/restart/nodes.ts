@@ -4,7 +4,6 @@ import { formatRestart } from "../../lib/pulumi/restart";
 import { imagesOf, listChanged } from "../../lib/settings/version";
 import type { HostingState } from "../../hosting/state";
 import { currentVersionOf, releasedImagesOf } from "../../lib/state/versions";
-import { CANARY_CAVEAT } from "../../resources/outcome";
 import { listChoices } from "../rollback/choices";
 import type { SiteInventory } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
@@ -39,7 +38,11 @@ export class NodeRestart {
       );
     }
     this.options = listTargetOptions(state, suffixes);
-    this.variables = formatRestart({ version: currentVersionOf(state.release), suffixes });
+    const service = suffixes.length === 1 ? suffixes[0].slice(1) || state.services?.web : undefined;
+    const command = ["npx scaling-lab restart", service ?? [], "--stack", stack.name]
+      .flat()
+      .join(" ");
+    this.variables = formatRestart({ version: currentVersionOf(state.release), suffixes, command });
   }
 
   /** @throws Error if {@link run} would be refused */
@@ -51,9 +54,8 @@ export class NodeRestart {
   async run(signal: AbortSignal): Promise<void> {
     const { options, stack, variables } = this;
     const onEvent = createStepReporter((line) => {
-      // The file stays the same, and there is no release that a rollback could undo.
-      if (line.startsWith("✓ haproxy.cfg")) return;
-      console.log(line.replace(CANARY_CAVEAT, "But the canary check saw errors."));
+      // The file stays the same.
+      if (!line.startsWith("✓ haproxy.cfg")) console.log(line);
     });
     try {
       await stack.run(["up", "--yes", "--skip-preview", ...options], {

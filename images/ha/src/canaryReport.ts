@@ -12,6 +12,8 @@ import {
 } from "./judgeCanary";
 import type { Report } from "./readiness";
 
+export const ROLLBACK_ADVICE = " If it is the release, run: npx scaling-lab rollback";
+
 const MAX_PAGES_SHOWN = 5;
 
 export interface CanaryResult extends Report {
@@ -56,7 +58,7 @@ export function reportPass(allPages: Page[]): CanaryResult {
   if (hasUnexplainedErrors(pages)) {
     const warning =
       `${rate}, and ${percent(totalErrors(errors, "before"))} before the update${slow}. The previous version got too few requests to tell ` +
-      "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
+      `whether the cause is the release or, for example, a database.${ROLLBACK_ADVICE}`;
     return { notes: [], warnings: [warning] };
   }
   const other = current.requests > 0 ? `, and ${percent(current)} to the previous one` : "";

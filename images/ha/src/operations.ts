@@ -18,6 +18,7 @@ export interface Canary {
   replaces: string[];
   /** Maximum duration of the comparison, s; 0 for none. */
   seconds: number;
+  isRestart?: boolean;
 }
 
 /** Takes nodes out of the balancer, and waits for their open requests. All nodes are given by their names. */
@@ -32,11 +33,17 @@ export interface Drain {
 
 /** The operations in their order. Only older programs ask for two in one request. */
 export function listOperations(request: RollRequest): Operation[] {
-  const { arrived, compareSeconds, leaving } = request;
+  const { arrived, compareSeconds, isRestart, leaving } = request;
   const operations: Operation[] = [];
   if (arrived.length > 0 && compareSeconds !== undefined) {
     const replaces = request.replaces ?? leaving;
-    operations.push({ kind: "canary", nodes: arrived, replaces, seconds: compareSeconds });
+    operations.push({
+      kind: "canary",
+      nodes: arrived,
+      replaces,
+      seconds: compareSeconds,
+      isRestart,
+    });
   } else if (arrived.length > 0) {
     operations.push({ kind: "admit", nodes: arrived });
   }

@@ -8,7 +8,7 @@ import { isUp, type ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { isVisited, readPagesBefore, runCanary } from "./canary";
-import { reportDown, type CanaryResult } from "./canaryReport";
+import { reportDown, ROLLBACK_ADVICE, type CanaryResult } from "./canaryReport";
 import { listFailing } from "./checkHealth";
 import { sendCommands, tolerate } from "./haproxyCli";
 import { backendOf, readWorker } from "./haproxyProcess";
@@ -172,6 +172,10 @@ export class Rolls {
         notes: [...result.notes, ...removal.notes],
         warnings: [...warnings, ...removal.warnings],
       };
+    }
+    if (canary.isRestart) {
+      const facts = warnings.map((warning) => warning.replace(ROLLBACK_ADVICE, ""));
+      return { notes: result.notes, warnings: facts, healthyAt };
     }
     const start = (await readWorker())?.services[backend];
     const release = { at: Date.now(), start, before: countErrors([...before.values()]) };

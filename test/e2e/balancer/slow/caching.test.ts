@@ -165,6 +165,9 @@ scenario("behind a caching nginx", (test) => {
       await site.type(UP);
       site.write({ "app/version": "2", "app/broken": "" });
 
+      // Stop-first compares the new version with these requests.
+      for (let i = 0; i < 100; i++) await site.get("/page");
+
       const fromCanary: string[] = [];
       let isUpdating = true;
       /** A browser returns the cookies, so that it stays on the canary. */

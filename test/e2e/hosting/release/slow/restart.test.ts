@@ -88,7 +88,7 @@ describe("a compose file with a route, a worker, a job and a mounted file", () =
       await site.type(UP);
       site.write({ "app/version": "unfinished" });
       const listImages = () =>
-        site.run("docker image ls --format '{{.Tag}} {{.ID}}' 'e2e-restarted*'");
+        site.run("docker image ls --format '{{.Tag}} {{.ID}}' 'e2e-restarted*' | sort");
       const before = [await readPreview(site), await listImages()];
       expect(await listStarted(() => site.type(`${RESTART} web`))).toBe("s1 s2 s3");
       expect(await site.readPage()).toBe("2");
@@ -115,7 +115,9 @@ describe("a compose file with a route, a worker, a job and a mounted file", () =
       let output = "";
       const restart = async () => (output = await site.fail(`${RESTART} web`));
       expect(await listStarted(() => underFewVisitors(site.ports.httpPort, restart))).toBe("");
-      expect(output).toContain("the canary check failed");
+      expect(output).toMatch(/the canary check failed[^]*try again: npx scaling-lab restart web/);
+      // These would deploy the files, or an earlier version.
+      expect(output).not.toMatch(/pulumi up|rollback/);
       replaceFile("start.sh", "");
     });
 
