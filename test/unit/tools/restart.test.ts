@@ -14,11 +14,11 @@ const restartsWith = (...names: string[]): Service => ({
   image: "tool",
   restart: "always",
   depends_on: Object.fromEntries(
-    names.map((name) => [name, { condition: "service_started", restart: true }]),
+    names.map((name) => [name, { condition: "service_started", required: true, restart: true }]),
   ),
 });
 const services: Record<string, Service> = {
-  web: { image: "shop", depends_on: { migrate: { condition: "service_completed_successfully" } } },
+  web: { image: "shop", depends_on: { migrate: { condition: "service_completed_successfully", required: true } } },
   api: restartsWith("pool"),
   report: restartsWith("db", "pool"),
   pool: restartsWith("db"),

@@ -154,7 +154,7 @@ scenario("behind a caching nginx", (test) => {
     expect(await readLog(`--until ${until} --tail 1`)).toMatch(/^[^\n]*"\/cart"[^\n]*\n$/);
   });
 
-  for (const [title, settings] of Object.entries({
+  for (const [title, settings] of Object.entries<Record<string, string>>({
     "with sticky sessions": {},
     "without sticky sessions": { stickySessions: "false" },
     "with stop-first": { stickySessions: "true", updateOrder: "stop-first" },

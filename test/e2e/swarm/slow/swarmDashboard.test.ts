@@ -45,12 +45,13 @@ test("a release is named by its commit, also after the command that `restart` na
   expect(code).toBe(1);
   const [command] = /docker service update .*/.exec(output)!;
 
+  const { hostname, port } = new URL(swarm.machines[0].url);
   const before = await swarm.readTasks();
   const restart = ["s1", "s2"].map((name) => command.replace("NAME", swarm.service(name)));
   const { lost } = await underFewVisitors(
-    Number(new URL(swarm.machines[0].url).port || 80),
+    Number(port || 80),
     async () => (await swarm.lab.shell(restart.join("; "))).output,
-    { place: { host: new URL(swarm.machines[0].url).hostname } },
+    { place: { host: hostname, headers: { host: hostname } } },
   );
   expect(lost).toEqual([]);
   const after = await swarm.readTasks();
