@@ -1,4 +1,5 @@
 /** A restart gives the nodes their definition from the current files, so these have to be the deployed ones. */
+import { readTemplate } from "../lib/haproxy/template";
 import { refuse } from "../lib/settings/refuseIfAny";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { listDifferentKeys } from "../lib/state/digests";
@@ -34,10 +35,15 @@ export function refuseRestartIfUndeployed(
   }
   const settings = mergeSources(readSettingSources(config), sources);
   const program = readProgramSources(config);
+  const templates = listDifferentKeys(last.program.templates, program.templates);
+  // The files of an installed package have no digests.
+  if (templates.length === 0 && recorded.template !== readTemplate()) {
+    templates.push("the upgrade of scaling-lab");
+  }
   const changes = [
     // A restart has its own version, whatever that setting says.
     ...listChangedSources(last.settings, settings).filter((name) => name !== "rollback"),
-    ...listDifferentKeys(last.program.templates, program.templates),
+    ...templates,
     ...listDifferentKeys(last.program.code, program.code),
   ];
   if (changes.length === 0) return;

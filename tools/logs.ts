@@ -102,14 +102,14 @@ const OPTIONS = {
   },
   since: {
     value: "TIME",
-    about: "only lines from this time on: 1h30m or 2d ago, or 2027-01-31T15:00",
+    about: "from this time on, such as 1h30m, 2d or 2027-01-31T15:00",
   },
-  until: { value: "TIME", about: "only lines up to this time" },
+  until: { value: "TIME", about: "up to this time" },
   timestamps: { short: "t", about: "Docker's timestamps in UTC instead of the local time" },
   tail: {
     short: "n",
     value: "LINES",
-    about: `number of lines of each container, or all; by default ${DEFAULT_LINES}, or all with --since or --until`,
+    about: `for each container, or all; default ${DEFAULT_LINES}, or all of a period`,
   },
   central: {
     about:
@@ -153,7 +153,9 @@ async function showLogs(
   const lines = values.central
     ? (await readCentralLines(lab, range)).filter((line) => isChosen(line.name) && isWanted(line))
     : (await Promise.all(sources.map(read))).flat();
-  const names = new Set([...lines, ...listSources(lab)].map(({ name }) => name));
+  const names = new Set(
+    [...lines, ...listSources(lab).filter(({ name }) => isChosen(name))].map(({ name }) => name),
+  );
   const width = Math.max(...[...names].map((name) => name.length));
   const format = createFormatter(width, values.timestamps);
   lines.sort(byTime);
@@ -166,7 +168,8 @@ async function showLogs(
     );
   }
   const rejected = rejectedLogOf(lab.id);
-  if (statSync(rejected, { throwIfNoEntry: false })?.size) {
+  const { mtimeMs = 0, size } = statSync(rejected, { throwIfNoEntry: false }) ?? {};
+  if (size && mtimeMs >= range.since * 1000 && mtimeMs <= range.until * 1000) {
     console.error(`The log of the last rejected version: ${rejected}`);
   }
   const remainingMs = Math.ceil(range.until * 1000 - Date.now());

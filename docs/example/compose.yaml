@@ -31,7 +31,7 @@ services:
     environment:
       POSTGRES_PASSWORD: ${DB_PASSWORD:?}
     volumes: [db:/var/lib/postgresql/data]
-    healthcheck: { test: pg_isready -h 127.0.0.1, interval: 2s, retries: 60 }
+    healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, interval: 2s, retries: 60 }
 
 volumes:
   db:

@@ -7,6 +7,9 @@ import { DEFAULT_APP_HEALTH, HEALTH_PATH_STATUS } from "../../lib/plan/app";
 /** The timestamp that s6 writes before the process name in each log line. It duplicates the engine's timestamp. */
 const S6_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ +(?=(app|serf|haproxy|configurator): )/;
 
+/** The same for the time in a line of the balancer's access log. */
+const REQUEST_TIME = /(?<=^haproxy: \S+) \[\d\d\/\w{3}\/[\d:.]+\](?= [A-Z]+ ")/;
+
 const COLOURS = ["cyan", "yellow", "green", "magenta", "blue", "red"] as const;
 const NODE_NUMBER = /\d+$/;
 
@@ -21,7 +24,8 @@ export interface LogLine {
 /** @param line in the engine's format: a timestamp, a space, and the container's output */
 export function parseLine(name: string, line: string): LogLine {
   const [time] = line.split(" ", 1);
-  return { name, time, text: line.slice(time.length + 1).replace(S6_TIMESTAMP, "") };
+  const text = line.slice(time.length + 1);
+  return { name, time, text: text.replace(S6_TIMESTAMP, "").replace(REQUEST_TIME, "") };
 }
 
 /** @param path the setting `healthPath` */

@@ -16,6 +16,13 @@ test("the time that s6 wrote is removed, because Docker adds the same time", () 
   expect(parseLine("s1", `${time} ${other}`).text).toBe(other);
 });
 
+test("so is the time in a line of the access log", () => {
+  const line = 'haproxy: 203.0.113.5 [02/Jan/2026:03:04:05.100] GET "/" 200 17 ms';
+  expect(parseLine("ha", `2026-01-02T03:04:05.123456789Z ${line}`).text).toBe(
+    'haproxy: 203.0.113.5 GET "/" 200 17 ms',
+  );
+});
+
 test("a line of the log collector has the name of its file and the time that s6 wrote", () => {
   const output = "s1:2026-01-02 03:04:05.123456789  app: GET /: 200\nno line\n";
   expect(parseCentralLines(output)).toEqual([

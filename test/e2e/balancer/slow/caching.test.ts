@@ -140,7 +140,7 @@ scenario("behind a caching nginx", (test) => {
     });
     expect(log.trim().split("\n")).toEqual([
       expect.stringMatching(
-        / 203\.0\.113\.5 \[.*\] GET "\/cart" 200 \d+ ms \d+ bytes s[12] -- \d+\/\d+\/\d+ 0$/,
+        / 203\.0\.113\.5 GET "\/cart" 200 \d+ ms \d+ bytes s[12] -- \d+\/\d+\/\d+ 0$/,
       ),
       expect.stringMatching(/ GET "\/pay" 500 /),
     ]);
@@ -180,7 +180,7 @@ scenario("behind a caching nginx", (test) => {
           });
           for (const cookie of keepsCookies ? cookies : []) jar.set(cookie.split("=")[0], cookie);
           if (version === "2") fromCanary.push(path);
-          await delay(20);
+          await delay(200);
         }
       }
       const update = async () => {
@@ -189,7 +189,7 @@ scenario("behind a caching nginx", (test) => {
       };
       const page = `http://127.0.0.1:${site.ports.httpPort}/page`;
       await Promise.all([
-        sendDuring(page, () => 10, update),
+        sendDuring(page, () => 100, update),
         browse(true),
         browse(true),
         browse(false),
