@@ -19,6 +19,11 @@ async function restart(stack: Stack, name: string | undefined, signal: AbortSign
   if (isLocked(stack.name)) await repair(stack);
   const state = await stack.readState();
   const site = await findLab(stack);
+  if (!state.release) {
+    throw new Error(
+      `the site has never been deployed completely; to do that, run: npx pulumi up --stack ${stack.name}`,
+    );
+  }
   if (name !== undefined) return restartByName(stack, state, site, name, signal);
   const suffixes = [...new Set(Object.keys(state.nodeIds ?? {}).map(suffixOf))];
   await new NodeRestart(stack, state, site, suffixes).run(signal);

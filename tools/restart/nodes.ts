@@ -31,7 +31,7 @@ export class NodeRestart {
     const runsOtherVersion = listChoices(state, site).some(
       ({ version }) => listChanged(released, imagesOf(version)).length === 0,
     );
-    if (!state.release || runsOtherVersion) {
+    if (runsOtherVersion) {
       throw new Error(
         "Nothing was restarted, because the last update is not complete. To see what runs:\n" +
           `  npx scaling-lab status --stack ${stack.name}`,
@@ -42,7 +42,11 @@ export class NodeRestart {
     const command = ["npx scaling-lab restart", service ?? [], "--stack", stack.name]
       .flat()
       .join(" ");
-    this.variables = formatRestart({ version: currentVersionOf(state.release), suffixes, command });
+    this.variables = formatRestart({
+      version: currentVersionOf(state.release!),
+      suffixes,
+      command,
+    });
   }
 
   /** @throws Error if {@link run} would be refused */

@@ -17,7 +17,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         headers = parse_qsl(urlsplit(self.path).query)
         is_broken = Path("broken").exists() and self.path == "/page"
-        self.send_response(500 if is_broken else int(dict(headers).get("status", 200)))
+        self.send_response(404 if is_broken else int(dict(headers).get("status", 200)))
         for name, value in headers:
             self.send_header(name, value)
         self.end_headers()
@@ -129,6 +129,7 @@ scenario("behind a caching nginx", (test) => {
   });
 
   test.step("the log has a line for each request, without its query string and cookies", async () => {
+    await eventually(async () => expect(await readLog()).toContain(`"/file${files}"`));
     const since = new Date().toISOString();
     const headers = { cookie: "session=hush", "x-forwarded-for": "203.0.113.5" };
     await request(site.ports.httpPort, "/cart?token=hush", headers);
@@ -180,7 +181,7 @@ scenario("behind a caching nginx", (test) => {
           });
           for (const cookie of keepsCookies ? cookies : []) jar.set(cookie.split("=")[0], cookie);
           if (version === "2") fromCanary.push(path);
-          await delay(200);
+          await delay(20);
         }
       }
       const update = async () => {
@@ -189,7 +190,7 @@ scenario("behind a caching nginx", (test) => {
       };
       const page = `http://127.0.0.1:${site.ports.httpPort}/page`;
       await Promise.all([
-        sendDuring(page, () => 100, update),
+        sendDuring(page, () => 10, update),
         browse(true),
         browse(true),
         browse(false),
