@@ -9,7 +9,7 @@ import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { BALANCER_NAME, NETWORK_NAME } from "../lib/plan/topology";
 import { parseUrn } from "../lib/provider/protocol";
 import type { Context } from "../lib/provider/resourceType";
-import { commandToRepeat } from "../lib/pulumi/restart";
+import { commandToRepeat } from "../lib/settings/restart";
 import { listSiteContainers } from "../lib/status/containers";
 import { diagnose } from "../lib/status/diagnose";
 import { assessNodes, nameAsMembers, type ObservedSite } from "../lib/status/nodes";

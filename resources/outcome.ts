@@ -3,7 +3,7 @@ import { needsReload } from "../lib/haproxy/needsReload";
 import { matchSiteServers } from "../lib/haproxy/siteServers";
 import { listReplaced } from "../lib/provider/diff";
 import type { Context } from "../lib/provider/resourceType";
-import { readRestart } from "../lib/pulumi/restart";
+import { readRestart } from "../lib/settings/restart";
 import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
 import { WITH_ERRORS } from "../rollout/inputs";

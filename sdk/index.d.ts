@@ -153,7 +153,7 @@ declare const SETTINGS: {
 	haproxyLines: Setting<string>;
 	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
-	/** Whether the balancer logs every request of a visitor, and not only errors. `init` turns it on if the balancer replaces a proxy. See The access log (docs/requests.md). */
+	/** Whether the balancer logs every request of a visitor, and not only errors. `init` turns it on if the balancer replaces a proxy. See The access log (docs/logs.md). */
 	accessLog: Setting<boolean>;
 	/** Whether the `logs` container collects the logs of all containers. See Central logs (docs/lab-images.md). */
 	centralLogs: Setting<boolean>;

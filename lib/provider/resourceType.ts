@@ -1,5 +1,6 @@
 /** The interface of a resource type, for the `lab` provider and the fallback Docker provider. */
 import { SWITCH_TO_OFFICIAL } from "../state/dockerProvider";
+import { SIGNATURE_KEY } from "../state/stackExport";
 import type { Changes, SEVERITIES } from "./protocol";
 
 export type { Changes, DiffKind } from "./protocol";
@@ -15,9 +16,6 @@ export const UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 export function isUnknown(value: unknown): boolean {
   return value === UNKNOWN;
 }
-
-/** The key that marks a special value, such as a secret, in Pulumi's protocol and state. */
-export const SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
 
 /** Marks a part of the state as a secret. Values of secret inputs are marked automatically. */
 export function markAsSecret(value: unknown): object {

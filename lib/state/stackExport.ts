@@ -1,6 +1,8 @@
 /** The output of `pulumi stack export`. */
-import { SIGNATURE_KEY } from "../provider/resourceType";
 import type { RecordedResource } from "./stackState";
+
+/** The key that marks a special value, such as a secret, in Pulumi's protocol and state. */
+export const SIGNATURE_KEY = "4dabf18193072939515e22adb298388d";
 
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */

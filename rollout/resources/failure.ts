@@ -3,7 +3,7 @@ import { reportedElsewhere } from "../../lib/engine/errors";
 import { formatLog } from "../../lib/engine/logs";
 import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import { CodedError } from "../../lib/provider/failureCode";
-import { commandToRepeat, readRestart } from "../../lib/pulumi/restart";
+import { commandToRepeat, readRestart } from "../../lib/settings/restart";
 import { formatSet, formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatList } from "../../lib/text/formatList";

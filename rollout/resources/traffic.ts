@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/control";
 import { isDown, isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
-import { readRestart } from "../../lib/pulumi/restart";
+import { readRestart } from "../../lib/settings/restart";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { readySecondsOf, type StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";

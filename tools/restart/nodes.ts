@@ -1,6 +1,6 @@
 /** Replaces nodes through the rollout, with the version that serves. */
 import { Interruption } from "../../lib/engine/spawnAsync";
-import { formatRestart } from "../../lib/pulumi/restart";
+import { formatRestart } from "../../lib/settings/restart";
 import { imagesOf, listChanged } from "../../lib/settings/version";
 import type { HostingState } from "../../hosting/state";
 import { currentVersionOf, releasedImagesOf } from "../../lib/state/versions";

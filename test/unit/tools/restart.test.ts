@@ -18,7 +18,10 @@ const restartsWith = (...names: string[]): Service => ({
   ),
 });
 const services: Record<string, Service> = {
-  web: { image: "shop", depends_on: { migrate: { condition: "service_completed_successfully", required: true } } },
+  web: {
+    image: "shop",
+    depends_on: { migrate: { condition: "service_completed_successfully", required: true } },
+  },
   api: restartsWith("pool"),
   report: restartsWith("db", "pool"),
   pool: restartsWith("db"),

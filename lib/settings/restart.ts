@@ -2,7 +2,7 @@
  * `npx scaling-lab restart` runs an update that targets only the nodes, the steps of their rollout and haproxy.cfg. This
  * is what it tells the program.
  */
-import type { Version } from "../settings/version";
+import type { Version } from "./version";
 
 export interface Restart {
   /** The version that serves. The program uses it as it uses the setting `rollback`, and so needs no build. */
