@@ -9,6 +9,7 @@ import type {
 } from "../../lib/haproxy/protocol/update";
 import { parseUrn } from "../../lib/provider/protocol";
 import type { Context } from "../../lib/provider/resourceType";
+import { readRestart } from "../../lib/settings/restart";
 import type { ProgressRequest } from "../inputs";
 
 /** Builds and jobs have no time limit, so this is a guess. */
@@ -45,6 +46,7 @@ export class UpdateProgress {
     startedAt: Date.now(),
     deadline: Date.now() + 1000 * UNLIMITED_STEP_S,
     sender: { hostname: hostname(), pid: process.pid },
+    restart: readRestart()?.command,
     steps: ["preparing"],
     work: {},
     outdated: {},

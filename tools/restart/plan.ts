@@ -67,18 +67,26 @@ function explainJob(name: string, isInDoubt: boolean, [replica]: Replica[]): str
 }
 
 /** The lab's nodes are containers of the Docker provider. */
-const NODE_TYPE = /WebApp\$(docker:index\/container:Container|lab:index:ComposeNode)::/;
-const ROLLOUT_TYPES = ["lab:index:RollingStep", "lab:index:SpareNodes", "lab:index:HaproxyConfig"];
+const NODE_TYPES = ["docker:index/container:Container", "lab:index:ComposeNode"];
+/** Such as `s1` and `api.1`. */
+const NODE_NAME = /^(s|.+\.)\d+$/;
+const ROLLOUT_TYPES = ["lab:index:RollingStep", "lab:index:SpareNodes"];
 
 /**
  * The options that limit an update to the nodes and their rollout, and replace the nodes of these services. Pulumi
  * leaves every other resource as the state has it, so nothing is built, no job runs, and the history of versions stays.
  */
-export function listTargetOptions({ nodeIds = {}, resources }: StackState, suffixes: string[]) {
-  return resources.flatMap(({ type, urn }) => {
+export function listTargetOptions({ resources }: StackState, suffixes: string[]): string[] {
+  // These are patterns, because the state can lack a node after an interruption.
+  const targets = [...NODE_TYPES, ...ROLLOUT_TYPES].map((type) => `**:WebApp$${type}::*`);
+  targets.push("**lab:index:HaproxyConfig::*");
+  const replaced = resources.filter(({ type, urn }) => {
     const { name } = parseUrn(urn);
-    const isNode = NODE_TYPE.test(urn) && name in nodeIds;
-    if (isNode && suffixes.includes(suffixOf(name))) return ["--target-replace", urn];
-    return isNode || ROLLOUT_TYPES.includes(type) ? ["--target", urn] : [];
+    const isNode = NODE_TYPES.includes(type) && urn.includes(`:WebApp$${type}::`);
+    return isNode && NODE_NAME.test(name) && suffixes.includes(suffixOf(name));
   });
+  return [
+    ...targets.flatMap((pattern) => ["--target", pattern]),
+    ...replaced.flatMap(({ urn }) => ["--replace", urn]),
+  ];
 }

@@ -27,15 +27,21 @@ export interface LabModel extends Nodes {
 export type Observation = SiteInventory & ObservedSite;
 
 /** A command that would fail on the lock of a running update, or compete with it. */
-const STARTS_UPDATE = /\bpulumi up\b|\bscaling-lab (start|rollback)\b/;
+const STARTS_UPDATE = /\bpulumi up\b|\bscaling-lab (start|restart|rollback)\b/;
 
 export function buildSiteModel(site: Observation): LabModel {
   const { cluster, services = [], stack, update } = site;
   const shown = assessNodes(site);
+  // After a restart that has not succeeded, any other update would deploy the files that the user has held back.
+  const restart = update?.failure && update.restart;
+  const preferRestart = (problem: Problem) =>
+    restart && STARTS_UPDATE.test(problem.command) ? { ...problem, command: restart } : problem;
   const problems = [
     // The lock would fail the commands of the other problems.
-    ...(site.wasInterrupted ? [reportInterruption(stack)] : []),
-    ...(shown.balancers.length > 0 ? listProblems(site, shown) : [reportNoBalancer(stack)]),
+    ...(site.wasInterrupted ? [preferRestart(reportInterruption(stack))] : []),
+    ...(shown.balancers.length > 0
+      ? listProblems(site, shown).map(preferRestart)
+      : [reportNoBalancer(stack)]),
     ...listOtherProblems(site),
     ...listStopped(site),
     ...(isRunning(update) ? [] : listUnfinished(site)),

@@ -163,22 +163,23 @@ export const listRates = ({ current, isBefore, next }: CanaryCounts) => [
 
 /** One sentence on the step that runs, or on how the update has ended. */
 export function formatUpdateTitle(update: SiteUpdate): string {
-  const { endedAt, failure, rollout, startedAt, state, step } = update;
+  const { endedAt, failure, restart, rollout, startedAt, state, step } = update;
   if (!step) return "An update is running. Its step is unknown.";
   const service = rollout?.service ? ` of ${rollout.service.slice(1)}` : "";
+  const noun = restart ? "restart" : "update";
   if (failure) {
     const where = `in the step "${findText(refine(failure.step, update), update).label}"`;
     const title = {
-      rejected: `The release${service} was rejected ${where}.`,
-      failed: `The update failed ${where}.`,
-      interrupted: `The update was interrupted ${where}.`,
+      rejected: `The ${restart ? noun : "release"}${service} was rejected ${where}.`,
+      failed: `The ${noun} failed ${where}.`,
+      interrupted: `The ${noun} was interrupted ${where}.`,
     }[failure.kind];
     return state === "running" ? `${title} It is recovering.` : title;
   }
   if (state === "done")
-    return `The update succeeded after ${Math.round((endedAt! - startedAt!) / 1000)} s.`;
+    return `The ${noun} succeeded after ${Math.round((endedAt! - startedAt!) / 1000)} s.`;
   const isOfService = Object.values(ROLLOUTS).some((steps) => steps.includes(step));
-  return `An update${isOfService ? service : ""} is running: ${findText(refine(step, update), update).doing}.`;
+  return `${restart ? "A restart" : "An update"}${isOfService ? service : ""} is running: ${findText(refine(step, update), update).doing}.`;
 }
 
 /** Such as `Serving now: s1 and s2 (previous version, image 0123456789ab).` */

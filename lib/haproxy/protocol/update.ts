@@ -54,6 +54,8 @@ export interface UpdateReport {
   deadline: number;
   /** The process that sends the reports. */
   sender: { hostname: string; pid: number };
+  /** Set if the update is a restart: the command that repeats it. */
+  restart?: string;
   /** The steps so far, with the current one last. */
   steps: UpdateStep[];
   /** The containers that the current step works on, by their names in the site. */

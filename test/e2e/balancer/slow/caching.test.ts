@@ -215,6 +215,12 @@ scenario("behind a caching nginx", (test) => {
 
   test.step("no page behind the password is stored", async () => {
     await site.run("rm app/broken; printf 1 >app/version");
+    const page = 'status 200 content-type text/plain string file hdr cache-control "max-age=600"';
+    site.edit(
+      "rules.cfg",
+      /$/,
+      `  use_backend files if { url_param(custom) -m found }\nbackend files\n  http-request return ${page}\n`,
+    );
     await site.type(
       "npx scaling-lab passphrase",
       "npx pulumi config set --secret sitePassword a-long-password",
@@ -223,7 +229,7 @@ scenario("behind a caching nginx", (test) => {
     const authorization = `Basic ${btoa("visitor:a-long-password")}`;
     const cookie = (await request(site.ports.httpPort, "/", { authorization })).cookies.join("; ");
     expect(cookie).toMatch(/SERVERID=.*site-pass=/);
-    for (const query of [PUBLIC, `${PUBLIC}&x-accel-expires=600`, ""]) {
+    for (const query of [PUBLIC, `${PUBLIC}&x-accel-expires=600`, "", "custom=1"]) {
       expect((await visitTwice(query, { authorization })).status).toBe(401);
       expect((await visitTwice(query, { cookie })).status).toBe(401);
     }

@@ -149,7 +149,12 @@ describe("a compose file with a route, a worker, a job and a mounted file", () =
       await site.interrupt(`${RESTART} web`, "SIGKILL", async () => {
         expect((await site.container("s1").inspect()).Id).not.toBe(Id);
       });
-      await expectNoLoss(site, () => site.type(RESTART));
+      const status = await site.fail(STATUS);
+      expect(status).toMatch(/The restart was interrupted[^]*npx scaling-lab restart web/);
+      expect(status).not.toMatch(/scaling-lab start|pulumi up/);
+      // The kill can also come between the removal of a node and its creation.
+      await site.container("s2").remove({ force: true });
+      await site.type(RESTART);
       expect(await site.type(STATUS)).toContain("No problems");
     });
 
