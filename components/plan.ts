@@ -25,7 +25,7 @@ export async function planLab(config: LabConfig, state: StackState, parent?: pul
     { plan: planTopology, inspect: inspectEngine, assume: assumeHealthy },
     parent,
   );
-  refuseRestartIfUndeployed(config, state);
+  refuseRestartIfUndeployed(site);
   const { topology } = site;
   return {
     ...site,

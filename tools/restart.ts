@@ -27,6 +27,12 @@ async function restart(stack: Stack, name: string | undefined, signal: AbortSign
   if (name !== undefined) return restartByName(stack, state, site, name, signal);
   const suffixes = [...new Set(Object.keys(state.nodeIds ?? {}).map(suffixOf))];
   await new NodeRestart(stack, state, site, suffixes).run(signal);
+  const manual = site.containers.filter(({ isSpare, origin }) => origin === "hand" && !isSpare);
+  if (manual.length > 0) {
+    console.log(
+      `Not restarted, because manually added: ${manual.map(({ name }) => name).join(", ")}`,
+    );
+  }
 }
 
 async function restartByName(

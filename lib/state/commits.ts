@@ -19,8 +19,13 @@ export type Commits = Record<string, Commit>;
 /** Pulumi writes its whole state after each step, and git allows a subject of any length. */
 const MAX_SUBJECT_LENGTH = 200;
 
-/** Such as `4be1f2c`, or `4be1f2c-dirty` as with `git describe --dirty`. */
-export const nameCommit = ({ hash, isDirty }: Commit): string => (isDirty ? `${hash}-dirty` : hash);
+/**
+ * Such as `4be1f2c`, or `4be1f2c-dirty-8d4c`. Uncommitted builds share their commit, so the image tells them apart.
+ *
+ * @param image its id, or a name that ends with one
+ */
+export const nameCommit = ({ hash, isDirty }: Commit, image: string): string =>
+  isDirty ? `${hash}-dirty-${image.split(":").at(-1)!.slice(0, 4)}` : hash;
 
 /** @returns undefined if git fails, or is not installed */
 function queryGit(folder: string, ...args: string[]): string | undefined {

@@ -40,7 +40,8 @@ function parseDate(text: string): Temporal.Instant {
  * @throws UsageError unless the text is a duration before now, a date or a Unix time
  */
 export function parseTime(option: string, text: string, now = Date.now()): number {
-  if (/^\d{1,11}(\.\d+)?$/.test(text)) return Number(text);
+  // A shorter number is more likely a duration without its unit.
+  if (/^(0|\d{9,11})(\.\d+)?$/.test(text)) return Number(text);
   const duration = parseDuration(text);
   if (duration !== undefined) return Math.max(0, now / 1000 - duration);
   try {

@@ -1,5 +1,5 @@
 /** Decides what `restart` restarts. Pure functions. */
-import type { ComposeModel } from "../../hosting/compose/model";
+import type { ComposeProject } from "../../hosting/compose/model";
 import { selectReplicas, type Replica } from "../../hosting/compose/replicas";
 import type { Project } from "../../hosting/release/project";
 import { mayBeJob } from "../../hosting/release/roles";
@@ -15,12 +15,17 @@ export interface RestartPlan {
   suffixes: string[];
 }
 
-/** Docker Compose also restarts the services that have `restart: true` for this one in their `depends_on`. */
-function listRestartedWith(name: string, { services }: Pick<ComposeModel, "services">): string[] {
+/**
+ * Docker Compose also restarts the services that have `restart: true` for this one in their `depends_on`. As in a release,
+ * that ends at a service with nodes, which stays reachable.
+ */
+function listRestartedWith(name: string, project: ComposeProject): string[] {
+  if (project.nodeServices.includes(name)) return [name];
+  const { services } = project.model;
   const dependents = Object.keys(services).filter(
     (other) => services[other].depends_on?.[name]?.restart,
   );
-  const all = [name, ...dependents.flatMap((other) => listRestartedWith(other, { services }))];
+  const all = [name, ...dependents.flatMap((other) => listRestartedWith(other, project))];
   // A service that depends on several of them comes after the last one.
   return all.filter((service, i) => all.lastIndexOf(service) === i);
 }
@@ -51,7 +56,7 @@ export function planServiceRestart(
   if (isJob(name)) {
     throw new UsageError(explainJob(name, roles[name].shouldRun, selectReplicas(replicas, name)));
   }
-  const all = listRestartedWith(name, model);
+  const all = listRestartedWith(name, { model, nodeServices });
   return {
     services: all.filter((service) => !nodeServices.includes(service) && !isJob(service)),
     suffixes: all.filter((service) => nodeServices.includes(service)).map(toSuffix),

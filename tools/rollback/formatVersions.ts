@@ -22,7 +22,7 @@ function findCommit(image: string, commits: Commits) {
 
 function nameImage(image: string, commits: Commits): string {
   const commit = findCommit(image, commits);
-  return commit ? nameCommit(commit) : (toShortId(image) ?? image);
+  return commit ? nameCommit(commit, image) : (toShortId(image) ?? image);
 }
 
 /** Such as `4be1f2c (built 1/2/2026, 3:04:05 PM)`. One commit can be built several times. */

@@ -160,7 +160,7 @@ export async function inspectLab(
 function nameCommits({ release }: HostingState): Record<string, string> {
   const commits = Object.entries(release?.__commits ?? {});
   return Object.fromEntries(
-    commits.map(([image, commit]) => [toShortId(image)!, nameCommit(commit)]),
+    commits.map(([image, commit]) => [toShortId(image)!, nameCommit(commit, image)]),
   );
 }
 

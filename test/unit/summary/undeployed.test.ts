@@ -1,5 +1,6 @@
 import "../../support/mocks/noStackFiles";
 import { readTemplate } from "../../../lib/haproxy/template";
+import { planTopology } from "../../../lib/plan/planTopology";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import type { StackState } from "../../../lib/state/stackState";
 import { readProgramSources } from "../../../summary/program";
@@ -11,22 +12,28 @@ const __sources = { settings: readSettingSources(LAB), program: readProgramSourc
 const DEPLOYED = {
   resources: [{ type: "lab:index:Summary", outputs: { __sources } }],
   template: readTemplate(),
+  proxy: planTopology(LAB).balancer.proxy,
 } as unknown as StackState;
 
-const version = { image: "a", hasAgent: true, port: 3000, health: { path: "/", status: "200" } };
+const { hasAgent, health, port } = planTopology(LAB).app;
+const version = { image: "a", hasAgent, health, port };
 const RESTART = { ...LAB, restarted: [""], rollback: version };
 
+const check = (config: LabConfig, recorded: StackState) => () =>
+  refuseRestartIfUndeployed({ config, recorded, topology: planTopology(config) });
+
 test("the version that a restart pins is no change", () => {
-  expect(() => refuseRestartIfUndeployed(RESTART, DEPLOYED)).not.toThrow();
+  expect(check(RESTART, DEPLOYED)).not.toThrow();
 });
 
 test.each<[string, Partial<LabConfig>, Partial<StackState>]>([
-  ["not deployed: nodeMemory 512 → 64", { nodeMemory: 64 }, {}],
+  ["not deployed: nodeMemory 300 → 64", { nodeMemory: 64 }, {}],
   ["not deployed: appSecrets.KEY\n", { appSecrets: { KEY: "hush" } }, {}],
-  ["not deployed: the upgrade of scaling-lab", {}, { template: "an earlier one" }],
+  ["not deployed: haproxy.cfg", {}, { template: "that of an earlier package" }],
+  ["not deployed: haproxy.cfg", {}, { proxy: { ...DEPLOYED.proxy!, keepsTrustedAddress: true } }],
   ["an older version of this program", {}, { resources: [] }],
 ])("a restart is refused with %j, and no other update is", (reason, config, state) => {
   const recorded = { ...DEPLOYED, ...state };
-  expect(() => refuseRestartIfUndeployed({ ...RESTART, ...config }, recorded)).toThrow(reason);
-  expect(() => refuseRestartIfUndeployed({ ...LAB, ...config }, recorded)).not.toThrow();
+  expect(check({ ...RESTART, ...config }, recorded)).toThrow(reason);
+  expect(check({ ...LAB, ...config }, recorded)).not.toThrow();
 });

@@ -55,7 +55,7 @@ test.each([
   expect(parseTime("--since", text, NOW)).toBe(seconds),
 );
 
-test.each(["", "5 m", "-5m", "1h30", "yesterday", "15:00", "2027-02-30", "2027-01-07T25:00"])(
+test.each(["", "10", "5 m", "-5m", "1h30", "yesterday", "15:00", "2027-02-30", "2027-01-07T25:00"])(
   "--until %j is refused",
   (text) =>
     expect(() => parseTime("--until", text)).toThrow(`--until: got ${text}, expected a duration`),

@@ -26,6 +26,7 @@ const services: Record<string, Service> = {
   report: restartsWith("db", "pool"),
   pool: restartsWith("db"),
   db: restartsWith(),
+  proxy: restartsWith("api"),
   migrate: { ...restartsWith("db"), restart: "no" },
   seed: { image: "seed" },
 };
@@ -46,7 +47,7 @@ test.each([
 test.each([
   ["migrate", "It is a job"],
   ["seed", "may be a job. If it is none, run:\n  docker start shop-seed-1"],
-  ["constructor", "expected one of: api, db, pool, report, web"],
+  ["constructor", "expected one of: api, db, pool, proxy, report, web"],
 ])("restart %s is refused", (name, reason) => {
   expect(() => planServiceRestart(name, project, seed(false))).toThrow(reason);
 });
@@ -71,13 +72,13 @@ test("rollback names a version by its commit and subject within 80 columns, or e
   const changes = [{ service: "web", from: "2".repeat(12), to: id("1") }];
   const subject = `"${"x".repeat(60)}…"`;
   expect(await formatChanges(changes, commits)).toBe(
-    `\n  web from 222222222222 to abc1234-dirty\n  ${subject}`,
+    `\n  web from 222222222222 to abc1234-dirty-1111\n  ${subject}`,
   );
   const choices = [{ changes }, { changes: [{ from: "", to: id("3") }] }];
   const list = await formatChoices(choices as never, new Set([id("3")]), commits);
   expect(list.split("\n").slice(1)).toEqual([
     `1  ${subject}`,
-    "   web abc1234-dirty",
+    "   web abc1234-dirty-1111",
     "2  333333333333 (removed)",
   ]);
 });

@@ -51,7 +51,9 @@ let files = 0;
 const nameFile = (query: string) => `/file${++files}?${query}`;
 
 async function request(port: number, path: string, headers: Record<string, string> = {}) {
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, { headers, redirect: "manual" });
+  // A connection from before a reload would still have the previous rules.
+  const options = { headers: { ...headers, connection: "close" }, redirect: "manual" } as const;
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, options);
   return {
     status: response.status,
     version: (await response.text()).split(" ")[0],

@@ -42,16 +42,16 @@ const read = (name = "my app") =>
   readCommit([{ folder: join(root, name), dockerfile: join(root, name, "Dockerfile") }]);
 
 test.each([
-  ["my app/main.py", "-dirty"],
-  ["my app/new/größe.py", "-dirty"],
-  ["my app/Dockerfile", "-dirty"],
+  ["my app/main.py", "-dirty-8d4c"],
+  ["my app/new/größe.py", "-dirty-8d4c"],
+  ["my app/Dockerfile", "-dirty-8d4c"],
   ["my app/infra/Pulumi.dev.yaml", ""],
   ["my app/debug.log", ""],
   ["README.md", ""],
 ])("after an edit of %s, the name ends with %j", (file, mark) => {
   const hash = commit();
   write({ [file]: "edited" });
-  expect(nameCommit(read()!)).toBe(hash + mark);
+  expect(nameCommit(read()!, "sha256:8d4c2053191e")).toBe(hash + mark);
 });
 
 test("a staged change and a deleted file are uncommitted too", () => {

@@ -215,7 +215,7 @@ describe("a Dockerfile", () => {
       site.write({ "app/version": "3" });
       await site.type(UP);
       const name = await readName();
-      expect(name).toMatch(/^[0-9a-f]{7,}-dirty$/);
+      expect(name).toMatch(/^[0-9a-f]{7,}-dirty-[0-9a-f]{4}$/);
       const startTime = await site.startTimeOf("s1");
       site.write({ Dockerfile: "FROM" });
       await expectNoLoss(site, () => site.type(RESTART));
