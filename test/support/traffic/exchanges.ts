@@ -30,9 +30,13 @@ function removeStickyCookie(cookies: Headers[string]): string[] {
   return [cookies ?? []].flat().filter((cookie) => !cookie.startsWith("SERVERID="));
 }
 
-/** Removes these headers and the balancer's sticky cookie. */
+/** Removes these headers, and the balancer's sticky cookie with the `private` that comes with it. */
 function without(headers: Headers, names: string[]): Headers {
-  const entries = Object.entries(headers)
+  const isMarked = String(headers["set-cookie"]).includes("SERVERID=");
+  const caching = String(headers["cache-control"]).replace(/(^|, )private$/, "");
+  const entries = Object.entries(
+    isMarked ? { ...headers, "cache-control": caching || [] } : headers,
+  )
     .filter(([name]) => !names.includes(name))
     .map(([name, value]) => [name, name === "set-cookie" ? removeStickyCookie(value) : value])
     .filter(([, value]) => !Array.isArray(value) || value.length > 0);
@@ -136,7 +140,10 @@ function sendRaw(port: number, ...parts: (string | number)[]): Promise<string> {
       socket.destroy();
       resolve(
         text
-          .replace(/^(date|connection|keep-alive|set-cookie: SERVERID)[^\n]*\n/gim, "")
+          .replace(
+            /^(date|connection|keep-alive|set-cookie: SERVERID|cache-control: private)[^\n]*\n/gim,
+            "",
+          )
           .replace(/"(x-forwarded-for|x-sticky-session|connection)":"[^"]*",?/g, "")
           // HAProxy splits the body into other chunks.
           .replace(/^[0-9a-f]+\r\n/gim, "")

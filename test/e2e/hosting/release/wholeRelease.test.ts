@@ -107,8 +107,10 @@ scenario("a rollback after a failed migration", (test) => {
     await site.run("rm Dockerfile");
     expect(await site.type(ROLLBACK)).toContain("nothing to undo");
     const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
-    const id = (await site.container("s1").inspect()).Image.slice(7, 19);
-    expect(result).toMatch(new RegExp(`Rolled back:\n  web from \\w+ to ${id} .*\n  worker from`));
+    const [, name] = /^s1 +serving +(\S+)/m.exec(await site.type("npx scaling-lab status"))!;
+    expect(result).toMatch(
+      new RegExp(`Rolled back:\n  web from \\S+ to ${name} .*\n  worker from`),
+    );
     expect(lost).toMatchObject(NO_LOSS);
     expect(await site.startTimeOf("migrate-1")).toBe(migrationStart);
     await expectServing("v1");
