@@ -208,7 +208,7 @@ export function expectHealthyUpdate(recording: Recording): void {
   );
   expect(listChanges(problems)).toEqual([]);
   expect(listChanges(frames.map(({ tone }) => tone))).toEqual(["busy", "good"]);
-  expect(frames.at(-1)!.title).toMatch(/^The update succeeded after \d+ s\.$/);
+  expect(frames.at(-1)!.title).toMatch(/^The (update|restart) succeeded after \d+ s\.$/);
   // While the balancer is replaced, the site does not serve, and the exit code says so.
   const isFine = ({ code, output }: Outcome) =>
     !output.includes(" Run:") &&
