@@ -52,6 +52,11 @@ test.each([
   expect(() => planServiceRestart(name, project, seed(false))).toThrow(reason);
 });
 
+test("a job is refused while it runs too", () => {
+  const running = [{ service: "migrate", State: { Running: true } }] as Replica[];
+  expect(() => planServiceRestart("migrate", project, running)).toThrow("It is a job");
+});
+
 test("an export with secrets has their values, and a user's key `plaintext` stays", () => {
   const secret = (value: unknown) => ({
     "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270",
