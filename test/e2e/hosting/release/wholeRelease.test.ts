@@ -107,7 +107,8 @@ scenario("a rollback after a failed migration", (test) => {
     await site.run("rm Dockerfile");
     expect(await site.type(ROLLBACK)).toContain("nothing to undo");
     const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
-    const [, name] = /^s1 +serving +(\S+)/m.exec(await site.type("npx scaling-lab status"))!;
+    // `status` reports the failed migration.
+    const [, name] = /^s1 +serving +(\S+)/m.exec(await site.fail("npx scaling-lab status"))!;
     expect(result).toMatch(
       new RegExp(`Rolled back:\n  web from \\S+ to ${name} .*\n  worker from`),
     );
