@@ -7,6 +7,7 @@ import type { App } from "../lib/plan/app";
 import {
   aliasesOf,
   buildContainerSettings,
+  EMPTY_FILE,
   KEY_FILE,
   SECRETS,
 } from "../lib/plan/containerSettings";
@@ -67,7 +68,7 @@ export function buildMemberArgs(plan: ContainerPlan, args: LabContainerArgs) {
       { file: KEY_FILE.path, content: identity.gossipKey, permissions: KEY_FILE.permissions },
       ...Object.entries<string>(app.secrets).map(([file, text]) => ({
         file: `${SECRETS.folder}/${file}`,
-        content: pulumi.secret(text),
+        ...(text === "" ? EMPTY_FILE : { content: pulumi.secret(text) }),
         permissions: SECRETS.permissions,
       })),
     ],

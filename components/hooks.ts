@@ -2,6 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { buildImage } from "../lib/engine/build";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
+import { holdImageOf } from "../lib/engine/imageStore";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
@@ -82,10 +83,23 @@ interface ImageInputs {
 }
 
 /**
- * The hook for an image that is already in the state, which Pulumi creates again only after `--replace`. The provider always
- * builds from Docker's cache and would return the same image, so this build first refreshes base images and packages.
+ * The hooks for an image that is already in the state.
+ *
+ * @param balancer name of the balancer's container, if this is its image. The check on a spare balancer may need a copy of
+ *   the running one, so its image has to outlive the build.
  */
-export const rebuildWithoutCache = () =>
+export function imageHooks(balancer?: string): pulumi.ResourceHookBinding | undefined {
+  const hooks = rebuildWithoutCache();
+  if (!hooks || !balancer) return hooks;
+  const hold = () => holdImageOf(balancer);
+  return { beforeCreate: [hold, ...hooks.beforeCreate], beforeUpdate: [hold] };
+}
+
+/**
+ * Pulumi creates such an image again only after `--replace`. The provider always builds from Docker's cache and would
+ * return the same image, so this build first refreshes base images and packages.
+ */
+const rebuildWithoutCache = () =>
   beforeCreate(async ({ imageName, build }: ImageInputs) => {
     const { context, dockerfile, platform, args } = build;
     const warn = (message: string) => void pulumi.log.warn(message);

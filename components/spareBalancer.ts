@@ -2,6 +2,7 @@ import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
 import type { PublishedPort } from "../lib/engine/containerPlan";
 import { LabResource, type Args } from "../lib/site/labResource";
+import type { UploadedFile } from "../lib/state/stackState";
 import type { SpareBalancerInputs, SpareConfig } from "../resources/spareBalancer";
 
 export interface SpareBalancerArgs {
@@ -9,6 +10,8 @@ export interface SpareBalancerArgs {
   containerArgs: docker.ContainerArgs;
   /** The ports that the settings give the balancer, without those that you have added. */
   plannedPorts: PublishedPort[];
+  /** The uploads that Pulumi's state records for the running balancer. */
+  uploaded?: UploadedFile[];
 }
 
 /**
@@ -27,6 +30,7 @@ export class SpareBalancer extends LabResource<SpareBalancerInputs> {
     const inputs = {
       __container: args.containerArgs as Args<SpareBalancerInputs>["__container"],
       __plannedPorts: args.plannedPorts,
+      __uploaded: args.uploaded,
       __config: new Promise<Args<SpareConfig>>((resolve) => (configure = resolve)),
     };
     super("SpareBalancer", name, inputs, { ...opts, outputs: ["done"] });

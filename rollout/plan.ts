@@ -25,6 +25,8 @@ export interface RolloutPlan extends Pick<
   pendingEdit?: PendingEdit;
   /** Clauses on what the update takes from the previous version before the rollout; absent if there is nothing. */
   outages?: string[];
+  /** The names of the nodes in the topology. */
+  nodeNames: string[];
   /** Name of the balancer's container. */
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */
@@ -58,6 +60,7 @@ export function planRollout(
     lastCheck: findLastCheck(recorded, backend.nodes[0].name),
     patienceMs: choosePatience(backend.config, recorded.startTimes?.[backend.nodes[0].name]),
     pendingEdit: findPendingEdit(topology, recorded),
+    nodeNames: backend.nodes.map(({ name }) => name),
     balancer: topology.balancer.containerName,
     originalContainers,
     stopsOriginalsFirst: backend.stopsOriginalsFirst,

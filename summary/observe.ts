@@ -45,11 +45,14 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const lastText = readRecordedConfig(state) ?? text;
   const isNode = matchSiteServers(text, declared);
 
+  const { runningUnrecorded = [] } = findings;
+
   const observe = async ({ containerName, name }: ContainerPlan) => {
     const id = args.containers[name];
     let fate: Fate = name in findings.toRestore ? "restore" : "keep";
     if (id && (await isUnknown(id))) {
-      fate = recorded.includes(name) ? "replace" : "add";
+      const exists = recorded.includes(name) || runningUnrecorded.includes(containerName);
+      fate = exists ? "replace" : "add";
       if (isRecreated(containerName, findings.generations, state)) fate = "recreate";
     }
     return { name, fate, wasStopped: isRecordedAsStopped(state, containerName) };
@@ -87,7 +90,8 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
     balancerOutage: args.balancerOutage ?? `nobody can open the site ${BRIEFLY}`,
     collector: topology.collector && (await observe(topology.collector)),
     removed: recorded.filter((name) => !declared.includes(name)),
-    isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
+    isNetworkReplaced:
+      recorded.length + runningUnrecorded.length > 0 && (await isUnknown(args.network.id)),
     hasUnfinishedPush: findings.hasUnfinishedPush,
     needsReload: needsReload(lastText, text, isNode, replaced),
   };

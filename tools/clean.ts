@@ -17,9 +17,10 @@ import {
   STACK_LABEL,
   toLabelMap,
 } from "../lib/engine/labels";
+import { heldTagOf } from "../lib/engine/imageStore";
 import { removeImage } from "../lib/engine/removeImage";
 import type { HostingState } from "../hosting/state";
-import { imageNames, parseImageName } from "../lib/plan/topology";
+import { BALANCER_NAME, imageNames, parseImageName } from "../lib/plan/topology";
 import { isKeptLine } from "../resources/keptVolumes";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
@@ -90,8 +91,9 @@ export async function clean(
   // After a rollback, only the release resource records the application's images.
   const versions = [...(await listVersionTags(state)), ...(await listRolledBackImages(state))];
   const unreleased = state.services ? images.map(unreleasedTagOf) : [];
+  const held = state.namePrefix === undefined ? [] : [heldTagOf(state.namePrefix + BALANCER_NAME)];
   let isShared = false;
-  for (const tag of [...versions, ...unreleased, ...images]) {
+  for (const tag of [...versions, ...unreleased, ...held, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
     if (isShared && tag.endsWith(base)) continue;
     const removal = await removeImage(tag);

@@ -1,5 +1,10 @@
 import { connectDocker } from "../lib/engine/connect";
+import { nameOf } from "../lib/engine/containerName";
 import { chooseEndpoint } from "../lib/engine/endpoint";
+import { LAB_LABEL, ROLE_LABEL } from "../lib/engine/labels";
+import { removeContainer } from "../lib/engine/remove";
+import type { RecordedResource } from "../lib/state/stackState";
+import { SPARE_ROLE } from "../resources/spareBalancer/isolate";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { decideDeployedKind } from "./stack/kind";
@@ -11,8 +16,8 @@ import type { Stack } from "./stack/stack";
 const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
 
 /**
- * Refreshes the state, after removing a stale lock if there is one. Safe to repeat at any time, and removes no
- * resource.
+ * Refreshes the state, after removing a stale lock if there is one. Safe to repeat at any time, and removes nothing
+ * but a leftover spare balancer.
  *
  * @param isForced whether to unlock the stack without asking
  * @returns what has changed in the state
@@ -54,9 +59,31 @@ async function refresh(stack: Stack): Promise<string> {
   await refuseForeignPending(stack);
   await requireReadableSwarm(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
+  const resources = await stack.readResources();
   const output = await stack.run(["refresh", ...options]);
+  const removed = await removeSpareBalancers(resources);
   const isUnchanged = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
-  return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
+  return removed + (isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output);
+}
+
+/**
+ * A spare balancer removes itself, unless its update was killed just before its start. The refresh has shown that no update
+ * runs.
+ *
+ * @returns a line for each
+ */
+async function removeSpareBalancers(resources: RecordedResource[]): Promise<string> {
+  const identities = resources.filter(({ type }) => type === "lab:index:Identity");
+  const ids = identities.map(({ outputs }) => outputs?.labId);
+  const docker = connectDocker();
+  const filters = { label: [`${ROLE_LABEL}=${SPARE_ROLE}`] };
+  let lines = "";
+  for (const container of await docker.listContainers({ all: true, filters })) {
+    if (!ids.includes(container.Labels[LAB_LABEL])) continue;
+    await removeContainer(docker.getContainer(container.Id));
+    lines += `✓ Removed ${nameOf(container)}, which an interrupted update had left\n`;
+  }
+  return lines;
 }
 
 /** Older states have the second type. */
@@ -107,7 +134,7 @@ export default command({
     "The site keeps serving. Unlocks the stack, and refreshes the state from the engine. The next update adopts " +
     "or replaces what the interrupted one has created.",
   supports: EVERY_KIND,
-  touches: ["state"],
+  touches: ["spareBalancer", "state"],
   options: {
     yes: { about: "unlocks the stack without asking, even if another update may still be running" },
     stack: STACK,

@@ -39,6 +39,7 @@ export interface PublicBalancerArgs {
     | "generations"
     | "hasUnfinishedPush"
     | "isRollback"
+    | "uploads"
     | "leavesSharedProxy"
     | "mounts"
     | "toRestore"

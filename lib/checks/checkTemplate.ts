@@ -15,7 +15,7 @@ import { matchPath, readBalancerFiles, ROOTFS } from "./balancerFiles";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 import { runHaproxyCheck } from "./runHaproxyCheck";
-import { findConflictMarker, findServerProblem } from "./templateEdits";
+import { findConflictMarker, findEarlyUseServer, findServerProblem } from "./templateEdits";
 import { listTemplateWarnings } from "./templateWarnings";
 
 const UNCERTAIN = `The check had only copies of the files in ${ROOTFS}. If the built image has this error too, the update fails.`;
@@ -47,8 +47,9 @@ export async function checkTemplate(
   }
   const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
   const nodes = serversOf(topology).map(({ name }) => name);
-  const serverProblem = findServerProblem(text, nodes);
-  if (serverProblem) problems.push(serverProblem);
+  for (const problem of [findServerProblem(text, nodes), findEarlyUseServer(text)]) {
+    if (problem) problems.push(problem);
+  }
   const warnings = listTemplateWarnings(text, nodes);
   const files = readBalancerFiles(recorded);
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.

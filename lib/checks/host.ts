@@ -173,6 +173,8 @@ export interface EngineFindings {
   surplus: ContainerNames;
   /** Names of the declared nodes that serve, but are missing from a stale state. */
   unrecorded: string[];
+  /** Names of the site's containers that run, but are missing from the state. An update replaces them. */
+  runningUnrecorded?: string[];
   /** The generation of each container and image that is or was missing, by name; see generations.ts. */
   generations: Record<string, number>;
 }

@@ -96,6 +96,9 @@ export async function preflight(
       findings = {
         ...inspected,
         generations,
+        runningUnrecorded: host.containers
+          .filter(({ name, state }) => state === "running" && host.unrecordedObjects.includes(name))
+          .map(({ name }) => name),
         isOpenToLocalNetwork,
         lacksIpv6: lacksIpv6(host.refused),
       };

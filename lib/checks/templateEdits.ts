@@ -1,4 +1,5 @@
 /** Finds edits of haproxy.cfg with which an update cannot succeed. These checks need no HAProxy. */
+import { parseSections } from "../haproxy/configLines";
 import { matchNodes } from "../haproxy/needsReload";
 import { splitServerLines, type ServerLine } from "../haproxy/serverLines";
 import { isOn } from "../haproxy/serverOptions";
@@ -36,3 +37,20 @@ const CONFLICT_MARKER = /^[ \t]*(<{7}|>{7})/;
 /** @returns the index of the first line that has a marker of a merge conflict; -1 if there is none */
 export const findConflictMarker = (text: string): number =>
   text.split("\n").findIndex((line) => CONFLICT_MARKER.test(line));
+
+/** A `use-server` above the built-in ones would send a canary's requests to an old node, whose responses then count for it. */
+export function findEarlyUseServer(text: string): string | undefined {
+  for (const { name, statements } of parseSections(text)) {
+    const rules = statements.filter(([keyword]) => keyword === "use-server");
+    const builtIn = rules.findIndex(([, server]) => server === "%[var(txn.successor)]");
+    const early = rules
+      .slice(0, Math.max(builtIn, 0))
+      .find(([, server]) => !server.includes("txn.last_resort"));
+    if (!early) continue;
+    return (
+      `haproxy.cfg: \`use-server ${early[1]}\` in \`backend ${name}\` comes before the rules of a rollout, and would falsify ` +
+      `the canary check; in ${TEMPLATE}, move it below \`{{> parts/backend}}\``
+    );
+  }
+  return undefined;
+}

@@ -30,3 +30,18 @@ export async function wasStopped({ Id, State }: Docker.ContainerInspectInfo): Pr
   if (exit - toSeconds(State.StartedAt) > LONGEST_JOB_S) return true;
   return (await readLastEvent(Id, "stop", exit, exit + CLEANUP_S)) !== "";
 }
+
+/** SIGKILL, plus 128. */
+const KILLED = "137";
+
+/**
+ * Whether a container has got a signal from `docker kill`, `docker stop` or a process of the host. It may be gone. Running
+ * into its own memory limit does not count.
+ */
+export async function wasKilled(id: string): Promise<boolean> {
+  // The engine's clock can differ from this one, and it keeps the request open until that time.
+  const { SystemTime } = (await connectDocker().info()) as { SystemTime: string };
+  const read = (event: string) => readLastEvent(id, event, 1, toSeconds(SystemTime));
+  const [kill, oom, die] = await Promise.all(["kill", "oom", "die"].map(read));
+  return kill !== "" || (oom === "" && die.includes(`"exitCode":"${KILLED}"`));
+}

@@ -40,6 +40,20 @@ export async function keepImageIfUnchanged(name: string, build: () => Promise<vo
   }
 }
 
+export const heldTagOf = (container: string): string => `${HOLDING_REPOSITORY}:${container}`;
+
+/** Gives the image of a container a second tag, so that it survives a build as it does in the classic store. */
+export async function holdImageOf(container: string): Promise<void> {
+  if (!(await hasContainerdStore())) return;
+  const docker = connectDocker();
+  const info = await docker.getContainer(container).inspect().catch(ignoreNotFound);
+  if (!info) return;
+  await docker
+    .getImage(info.Image)
+    .tag({ repo: heldTagOf(container) })
+    .catch(ignoreNotFound);
+}
+
 function contentOf({ Architecture, Config, Created, Os, RootFS }: Docker.ImageInspectInfo) {
   return { Architecture, Config, Created, Os, RootFS };
 }

@@ -15,6 +15,8 @@ export interface CustomSections {
   frontendSettings?: string;
   /** Settings, such as a timeout, that apply to the web service's nodes, and not to the nodes of other services. */
   backendSettings?: string;
+  /** A copy of the frontend's `default_backend` lines, with the conditions around them. */
+  defaultBackend?: string;
 }
 
 type Section = "frontend" | "backend" | "others";
@@ -57,6 +59,7 @@ export function splitCustomSections(text: string, hasPassword = false): CustomSe
   const exemptions = joinLines("exemptions");
   const frontendSettings = joinLines("frontendSettings");
   const backendSettings = joinLines("backendSettings");
+  const defaultBackend = selectDefaultBackend(lines).map(formatLine).join("\n");
   return {
     frontend: joinLines("frontend"),
     backend: joinLines("backend"),
@@ -64,7 +67,18 @@ export function splitCustomSections(text: string, hasPassword = false): CustomSe
     ...(exemptions && { exemptions }),
     ...(frontendSettings && { frontendSettings }),
     ...(backendSettings && { backendSettings }),
+    ...(defaultBackend && { defaultBackend }),
   };
+}
+
+function selectDefaultBackend(lines: PlacedLine[]): PlacedLine[] {
+  const choices = lines.filter(
+    ({ section, words }) => section === "frontend" && words[0] === "default_backend",
+  );
+  const blocks = choices.flatMap(({ block }) => block ?? []);
+  return lines.filter(
+    (line) => choices.includes(line) || (isDirective(line) && blocks.includes(line.block!)),
+  );
 }
 
 /** Names the line by its number, because its text can contain a secret. */

@@ -19,6 +19,8 @@ export interface ServerStatus extends ProxyNode {
   checkDetail?: string;
   /** Whether another check is under way. */
   checking: boolean;
+  /** Number of responses with a 2xx or 3xx status. Older balancers do not report it. */
+  successes?: number;
   /** Set if a rollout has put the server into the state DRAIN, as opposed to a user of the admin CLI. */
   isDrainedByRollout?: boolean;
 }

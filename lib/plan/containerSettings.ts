@@ -14,6 +14,9 @@ export const KEY_FILE = { path: "/etc/serf/key", permissions: "0600" };
 /** Id of the build secret with the gossip key in images/webapp/Dockerfile. */
 export const KEY_SECRET = "GOSSIP_KEY";
 
+/** The content of an upload without any. The Docker provider refuses an empty `content`. */
+export const EMPTY_FILE = { source: "/dev/null" };
+
 /** Where an application finds its secrets, as with Compose and Swarm. Every user in the container can read them. */
 export const SECRETS = { folder: "/run/secrets", permissions: "0444" };
 

@@ -28,7 +28,7 @@ export interface FoundBackend extends Backend, BackendFindings {
 
 /** What the engine and Pulumi's state already have of a site. Components use it to repair or keep what they find. */
 export type Findings = Omit<EngineFindings, "backends" | "problems"> &
-  Pick<StackState, "buildArgs" | "mounts"> & { isRollback?: boolean };
+  Pick<StackState, "buildArgs" | "mounts" | "uploads"> & { isRollback?: boolean };
 
 /** A site as plain data, before its first resource is declared. */
 export interface PlannedSite {
@@ -83,7 +83,7 @@ export async function planSite(
     if (!isMocked()) throw error;
     return "linux/amd64";
   });
-  const { buildArgs, mounts } = recorded;
-  const findings = { ...found, buildArgs, mounts, isRollback: isRollback(config) };
+  const { buildArgs, mounts, uploads } = recorded;
+  const findings = { ...found, buildArgs, mounts, uploads, isRollback: isRollback(config) };
   return { config, topology, backends, findings, recorded, host, platform };
 }

@@ -17,6 +17,8 @@ export interface StackState {
   labels: Map<string, Label[]>;
   /** Mounts of the containers, by name. */
   mounts: Map<string, RecordedMount[]>;
+  /** The files that were uploaded into the containers, by name. Available only inside the Pulumi program. */
+  uploads: Map<string, UploadedFile[]>;
   /** Ids of all resources; for containers, networks and services, the engine's ids. Empty inside the Pulumi program. */
   ids: Set<string>;
   /** Id of the site's network. */
@@ -67,6 +69,13 @@ export interface UserImage {
   id: string;
 }
 
+/** An upload without its content, which can be a secret. */
+export interface UploadedFile {
+  file: string;
+  executable?: boolean;
+  permissions?: string;
+}
+
 interface RecordedMount {
   source?: string;
   target: string;
@@ -82,6 +91,7 @@ export interface RecordedResource {
     name?: string;
     labels?: Label[] | null;
     mounts?: RecordedMount[] | null;
+    uploads?: UploadedFile[] | null;
     labId?: string;
     text?: string;
     backends?: Record<string, string>;
@@ -105,6 +115,13 @@ const listBuilt = (resources: RecordedResource[]): UserImage[] =>
     const { imageName: name, repoDigest: id } = outputs ?? {};
     return name && id ? [{ urn, name, id }] : [];
   });
+
+/** The official provider records an unset value as an empty one. */
+const withoutContent = ({ executable, file, permissions }: UploadedFile): UploadedFile => ({
+  file,
+  ...(executable && { executable }),
+  ...(permissions && { permissions }),
+});
 
 /** Whether a component is a complete site in a user's Pulumi program. */
 export const isSite = (type: string): boolean => /^lab:index:(LoadBalancedSite|Lab)$/.test(type);
@@ -183,6 +200,11 @@ export function parseStackState(
     mounts: new Map(
       resources.flatMap(({ outputs: { name, mounts } = {} }) =>
         name && mounts ? [[name, mounts]] : [],
+      ),
+    ),
+    uploads: new Map(
+      resources.flatMap(({ outputs: { name, uploads } = {} }) =>
+        name && Array.isArray(uploads) ? [[name, uploads.map(withoutContent)]] : [],
       ),
     ),
     dockerProvider: findStateWriter(stackResources),

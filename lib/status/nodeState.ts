@@ -1,6 +1,12 @@
 /** Determines the state of one web node or balancer of the running site. Pure functions. */
 import { commandToStart, STOPPED_STATES } from "../engine/containerState";
-import { pathOf, type ClusterView } from "../haproxy/protocol/control";
+import {
+  commandToRenewTasks,
+  isLostByDns,
+  LOST_BY_DNS,
+  pathOf,
+  type ClusterView,
+} from "../haproxy/protocol/control";
 import type { LabContainer } from "./containers";
 import {
   formatCheckResult,
@@ -168,6 +174,10 @@ export function assessNode(facts: NodeFacts, site: SiteFacts): Diagnosis {
   if (server && isInRotation(server)) {
     const reason = "its health check is off until an update succeeds";
     return { state: "serving", reason, command: `npx pulumi up --stack ${stack}` };
+  }
+  if (container?.task && isLostByDns(cluster, [container.address])) {
+    const command = commandToRenewTasks(container.containerName);
+    return { state: "failing", reason: LOST_BY_DNS, command };
   }
   const reason = server
     ? formatCheckResult(server, pathOf(cluster, server.name))

@@ -1,7 +1,8 @@
-/** The container of a spare balancer, which never outlives the update. */
+/** The container of a spare balancer, which removes itself if the update is killed. If it never started, `repair` removes it. */
 import type Docker from "dockerode";
 import { ignoreEngineError, ignoreInCleanup, ignoreStopped } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
+import { wasKilled } from "../../lib/engine/exitCode";
 import { Lines, readOutputChunks } from "../../lib/engine/output";
 import { removeContainer } from "../../lib/engine/remove";
 import { createContainerFromInputs } from "../../lib/provider/containers/container";
@@ -60,6 +61,11 @@ export class SpareContainer {
     );
     const count = exits?.stdout.match(/ (exitcode|signal) /g)?.length ?? 0;
     return count >= MOST_EXITS || !(await this.inspect());
+  }
+
+  /** Whether a signal from outside has ended the container. Its removal would count too, so call this first. */
+  async wasKilled(): Promise<boolean> {
+    return this.container !== undefined && wasKilled(this.id);
   }
 
   async remove(): Promise<void> {

@@ -3,10 +3,12 @@ import type Docker from "dockerode";
 import { isPortError } from "../../lib/checks/tryPorts";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
+import { hasImage } from "../../lib/engine/image";
 import { isBalancerFolder, listAddedWritableMounts } from "../../lib/plan/balancerMounts";
 import type { Inputs } from "../../lib/provider/containers/properties";
 import type { Context } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
+import { areBusy } from "./busy";
 import { readPushed } from "./pushed";
 import { runSpare, type Candidate, type SpareFailure } from "./run";
 
@@ -17,15 +19,13 @@ export interface FailedCheck {
   running: Docker.ContainerInspectInfo;
   /** The arguments for a copy of the running balancer. */
   runningArgs: Inputs;
-  /** With the containerd image store, a build deletes the running balancer's image. */
-  isImageDeleted: boolean;
   /** Whether the update replaces the balancer's container. */
   isReplaced: boolean;
 }
 
 /** @returns a clause that follows "because"; undefined if the change itself is at fault */
 export async function findDoubt(check: FailedCheck, context: Context): Promise<string | undefined> {
-  const { candidate, failure, isImageDeleted, isReplaced, running } = check;
+  const { candidate, failure, isReplaced, running } = check;
   if (failure.stage === "container" && isPortError(failure.cause)) return undefined;
 
   const writable = listAddedWritableMounts(candidate.args);
@@ -39,8 +39,15 @@ export async function findDoubt(check: FailedCheck, context: Context): Promise<s
   if (copied && isReplaced) return undefined;
   if (copied) return `${copied} is only in the running container, and not in its image`;
 
-  // The copy would have the new image, which may be the reason why HAProxy does not start.
-  if (isImageDeleted && failure.stage !== "nodes") return undefined;
+  const { timedOut = [] } = failure;
+  const { settings } = (await readPushed(running)) ?? candidate.declaration;
+  if (timedOut.length > 0 && (await areBusy(timedOut, running.Id, settings, context))) {
+    const subject = `${formatList(timedOut)} ${timedOut.length > 1 ? "are" : "is"}`;
+    return `${subject} too busy for the running balancer's health check too`;
+  }
+
+  // Without its image, a copy would fail for a reason of its own.
+  if (!(await hasImage(connectDocker(), running.Image))) return undefined;
   context.log("info", "checking a copy of the running balancer", true);
   const copy = await copyRunning(check);
   // A failure in another stage has another cause.
@@ -89,9 +96,8 @@ async function findCopiedFile(paths: string[], { Id }: Docker.ContainerInspectIn
 }
 
 async function copyRunning(check: FailedCheck): Promise<Candidate> {
-  const { candidate, isImageDeleted, running, runningArgs } = check;
-  const image = isImageDeleted ? candidate.args.image : running.Image;
-  const args = { ...runningArgs, image, ports: [] };
+  const { candidate, running, runningArgs } = check;
+  const args = { ...runningArgs, image: running.Image, ports: [] };
   const stored = await readPushed(running);
   if (!stored) return { ...candidate, args };
   const { tlsCertificate, unchecked = [], ...pushed } = stored;

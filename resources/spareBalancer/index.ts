@@ -5,9 +5,11 @@ import type Docker from "dockerode";
 import { collides } from "../../lib/checks/host";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import type { PublishedPort } from "../../lib/engine/containerPlan";
-import { hasImage } from "../../lib/engine/image";
+import { heldTagOf } from "../../lib/engine/imageStore";
+import { forceRemoveTag } from "../../lib/engine/removeImage";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { BALANCER_NAME } from "../../lib/plan/topology";
+import { findInvalidArgument } from "../../lib/provider/containers/container";
 import {
   containerCheckAndDiff,
   withDefaults,
@@ -16,12 +18,13 @@ import {
 import { diffParts, listReplaced } from "../../lib/provider/diff";
 import { isUnknown, type Context, type ResourceType } from "../../lib/provider/resourceType";
 import { ALL_IPV4 } from "../../lib/settings/publishAddress";
+import type { UploadedFile } from "../../lib/state/stackState";
 import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
 import { explainVisitorCheck, findChangedCheck } from "../../rollout/resources/health/visitorCheck";
 import { progressOf } from "../../rollout/resources/progress";
 import { findDoubt } from "./doubts";
-import { inheritArgs } from "./inherit";
+import { inheritArgs, readUnexplainedUploads } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
 import { readPushed } from "./pushed";
 import { isHaproxyRunning, runSpare } from "./run";
@@ -43,6 +46,8 @@ export interface SpareBalancerInputs {
   /** The host ports from the settings. The program has checked them, and the shared proxy may still hold some. */
   __plannedPorts: PublishedPort[];
   __config: SpareConfig;
+  /** The files that were uploaded into the running balancer, also by a resource transform. */
+  __uploaded?: UploadedFile[];
 }
 
 /** Scaling and releases change none of these values. */
@@ -62,12 +67,17 @@ export const spareBalancer: ResourceType<SpareBalancerInputs, { done: string }> 
     const name = news.__container.name!;
     const progress = progressOf(name);
     const running = await connectDocker().getContainer(name).inspect().catch(ignoreNotFound);
+    // Pulumi would delete the balancer before the provider notices this, whatever a spare balancer does.
+    const problem = running && findInvalidArgument(news.__container);
+    if (problem) throw new Error(`${problem}\nSo ${name} and its haproxy.cfg stay as they are.`);
     if (running) void progress?.enter("balancer");
     // A balancer that does not serve has nothing to lose, and the change may be its repair.
     if (running?.State.Status === "running" && (await isHaproxyRunning(running.Id, context))) {
       const { timeoutSeconds } = news.__config;
       await checkChange(news, running, { ...context, timeoutSeconds }, last);
     }
+    // A refused change still needs this tag for its next attempt.
+    await forceRemoveTag(heldTagOf(name));
     if (running && (!last || needsReplacement(last.__container, news.__container))) {
       await progress?.enter("balancer", { [BALANCER_NAME]: "replacing" });
     }
@@ -84,11 +94,15 @@ async function checkChange(
 ): Promise<void> {
   const { declaration, nodes, tlsCertificate } = news.__config;
   const declared = news.__container;
-  const isImageDeleted = !(await hasImage(connectDocker(), running.Image));
-  const imageEnvs = await readImageEnvs(isImageDeleted ? declared.image : running.Image);
-  const balancer = { info: running, imageEnvs };
   const { name } = declared;
   const lastArgs = last?.__container ?? guessLastArgs(declared, running);
+  const imageEnvs = (await readImageEnvs(running.Image)) ?? (await readImageEnvs(declared.image));
+  const uploads = await readUnexplainedUploads(
+    news.__uploaded ?? [],
+    [declared, lastArgs],
+    running,
+  );
+  const balancer = { info: running, imageEnvs: imageEnvs ?? [], uploads };
 
   const args = {
     ...inheritArgs(declared, lastArgs, balancer),
@@ -103,7 +117,7 @@ async function checkChange(
   const isReplaced = last
     ? needsReplacement(lastArgs, declared)
     : lastArgs.image !== declared.image;
-  const check = { candidate, failure, running, runningArgs, isImageDeleted, isReplaced };
+  const check = { candidate, failure, running, runningArgs, isReplaced };
   const doubt = await findDoubt(check, context);
   if (doubt) {
     const warning = `the change fails on a spare balancer, but is deployed anyway, because ${doubt}.`;
@@ -139,9 +153,9 @@ function guessLastArgs(declared: Inputs, { Config, State }: Docker.ContainerInsp
   return passesCheck ? { ...args, healthcheck, wait, waitTimeout } : args;
 }
 
-async function readImageEnvs(image: string): Promise<string[]> {
+async function readImageEnvs(image: string): Promise<string[] | undefined> {
   const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
-  return details?.Config.Env ?? [];
+  return details?.Config.Env;
 }
 
 function needsReplacement(last: Inputs, next: Inputs): boolean {

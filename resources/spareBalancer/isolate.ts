@@ -8,6 +8,8 @@ import type { Inputs } from "../../lib/provider/containers/properties";
 /** Nothing listens on this port in the spare balancer. */
 const CLOSED_PORT = 9;
 
+export const SPARE_ROLE = "spare-balancer";
+
 /** The end of the container's name. */
 export const SPARE_SUFFIX = "-spare";
 
@@ -36,7 +38,7 @@ export function isolateContainer(args: Inputs, held: string[]): Inputs {
     // A user's labels can register the container with a proxy such as Traefik.
     labels: [
       ...labels.filter(({ label }) => label === LAB_LABEL || label === STACK_LABEL),
-      { label: ROLE_LABEL, value: "spare-balancer" },
+      { label: ROLE_LABEL, value: SPARE_ROLE },
     ],
     envs: args.envs?.filter((variable) => !variable.startsWith("CENTRAL_LOGS=")),
     // Without the key, the gossip agent does not start.

@@ -4,6 +4,7 @@ import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { healthOf, renderHaproxyConfig } from "../../lib/haproxy/render";
 import {
   formatCheckResult,
+  isDown,
   isInRotation,
   isServing,
   type ServerStatus,
@@ -41,9 +42,12 @@ export class NodeJudge {
       .filter((server) => isInRotation(server) || this.mayBeBlocked(server))
       .filter(({ name }) => !this.passed.has(name) && nodes.some((node) => node.name === name));
     const isSlow = (name: string) => /^INI$|TOUT$/.test(this.servers.get(name)?.check ?? "");
-    // A node whose check times out may only be busy, unless it keeps passing in the running balancer.
+    // A node whose check times out may only be busy, unless it keeps passing in the running balancer. Once it is down
+    // there too, waiting tells no more; see busy.ts.
+    const isUndecided = (server: ServerStatus) =>
+      isSlow(server.name) && !isServing(server) && !isDown(server);
     const findStart = (server: ServerStatus) =>
-      isSlow(server.name) && !isServing(server) ? now : (this.failingSince.get(server.name) ?? now);
+      isUndecided(server) ? now : (this.failingSince.get(server.name) ?? now);
     this.failingSince = new Map(awaited.map((server) => [server.name, findStart(server)]));
     if (awaited.length === 0) return "passed";
 
@@ -57,6 +61,12 @@ export class NodeJudge {
 
   listFailing(): string[] {
     return [...this.failingSince.keys()].sort(compareNames);
+  }
+
+  /** The failing nodes if they have all timed out; otherwise none. */
+  listTimedOut(): string[] {
+    const names = this.listFailing();
+    return names.every((name) => this.servers.get(name)?.check.endsWith("TOUT")) ? names : [];
   }
 
   /** Names the nodes that have not passed, with their last health checks. */

@@ -27,6 +27,8 @@ export interface SpareFailure {
   cause: string;
   /** The first node that has failed its health check. */
   node?: string;
+  /** Set if all failing nodes have timed out: their names. */
+  timedOut?: string[];
 }
 
 const POLL_MS = 200;
@@ -37,7 +39,7 @@ const send = (balancer: string, request: ControlRequest, { signal }: Context) =>
   callConfigurator(balancer, request, { signal }).catch(ignoreNotFound);
 
 /** The servers of a balancer; undefined unless its configurator and HAProxy run. */
-async function readServers(
+export async function readServers(
   balancer: string,
   context: Context,
 ): Promise<ServerStatus[] | undefined> {
@@ -57,33 +59,52 @@ function listAddresses(info?: Docker.ContainerInspectInfo): Map<string, string> 
   return new Map(networks.map(([name, { IPAddress }]) => [name, IPAddress]));
 }
 
-/** @returns undefined if the candidate has passed */
+/**
+ * @returns undefined if the candidate has passed
+ * @throws Error if something else has ended the spare balancer, so that the change is neither blamed nor deployed
+ */
 export async function runSpare(
+  candidate: Candidate,
+  running: Docker.ContainerInspectInfo,
+  context: Context,
+): Promise<SpareFailure | undefined> {
+  const spare = new SpareContainer();
+  try {
+    const failure = await startAndWatch(spare, candidate, running, context);
+    if (failure && (await spare.wasKilled())) {
+      throw new Error(
+        `the spare balancer was stopped during its check, so ${running.Name.slice(1)} and its haproxy.cfg stay as they are.\n` +
+          "That says nothing about the change. To check it again: npx pulumi up",
+      );
+    }
+    return failure;
+  } finally {
+    await spare.remove();
+  }
+}
+
+async function startAndWatch(
+  spare: SpareContainer,
   candidate: Candidate,
   running: Docker.ContainerInspectInfo,
   context: Context,
 ): Promise<SpareFailure | undefined> {
   const held = listAddresses(running);
   const args = withDefaults(isolateContainer(candidate.args, [...held.values()]));
-  const spare = new SpareContainer();
   try {
-    try {
-      await spare.start(args, context.signal);
-    } catch (error) {
-      // A bug in this program must not count as a failure of the spare balancer, which can end in a mere warning.
-      if (context.signal.aborted || error instanceof TypeError) throw error;
-      const cause = `Docker cannot start the container: ${(error as Error).message.trim()}`;
-      return { stage: "container", cause };
-    }
-    const own = listAddresses(await spare.inspect());
-    const moved = new Map(
-      [...held].map(([network, address]) => [address, own.get(network) ?? address]),
-    );
-    const declaration = isolateDeclaration(candidate.declaration, moved);
-    return await watchSpare(spare, { ...candidate, declaration }, running.Id, context);
-  } finally {
-    await spare.remove();
+    await spare.start(args, context.signal);
+  } catch (error) {
+    // A bug in this program must not count as a failure of the spare balancer, which can end in a mere warning.
+    if (context.signal.aborted || error instanceof TypeError) throw error;
+    const cause = `Docker cannot start the container: ${(error as Error).message.trim()}`;
+    return { stage: "container", cause };
   }
+  const own = listAddresses(await spare.inspect());
+  const moved = new Map(
+    [...held].map(([network, address]) => [address, own.get(network) ?? address]),
+  );
+  const declaration = isolateDeclaration(candidate.declaration, moved);
+  return watchSpare(spare, { ...candidate, declaration }, running.Id, context);
 }
 
 async function watchSpare(
@@ -133,5 +154,10 @@ async function watchSpare(
   });
   if (verdict === "passed") return undefined;
   if (!servers) return failToStart();
-  return { stage: "nodes", cause: nodes.explain(), node: nodes.listFailing()[0] };
+  return {
+    stage: "nodes",
+    cause: nodes.explain(),
+    node: nodes.listFailing()[0],
+    timedOut: nodes.listTimedOut(),
+  };
 }

@@ -5,6 +5,7 @@ import { listReplaced } from "../../lib/provider/diff";
 import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
 import { planGroups, type Group } from "../groups";
 import type { GroupProperties, RollingStepInputs, SpareNodesInputs } from "../inputs";
+import { checkNodeList, unlessRefused } from "./checkNodeList";
 import { buildGuardHooks } from "./guardHooks";
 import {
   buildGroupInputs,
@@ -51,6 +52,8 @@ export class Rollout {
     private readonly args: RolloutArgs,
     private readonly parent: pulumi.Resource,
   ) {
+    const names = args.nodes.map(({ name }) => name);
+    checkNodeList("WebApp", names, args.plan.nodeNames);
     this.groups = planGroups(args.nodes, args.plan.groupCount);
   }
 
@@ -62,7 +65,7 @@ export class Rollout {
     const inputs = buildGroupInputs(group, containerIds, args);
     const step = new RollingStep(group.name + plan.suffix, inputs, {
       parent,
-      dependsOn,
+      dependsOn: unlessRefused(containerIds, dependsOn),
       timeoutSeconds,
     });
     this.steps.push(step);

@@ -28,8 +28,8 @@ export interface SwarmLoadBalancerArgs {
 /** A balancer on each engine of a Swarm, and their common configuration. */
 export class SwarmLoadBalancer extends LabComponent {
   readonly service: SwarmService;
-  /** The text of haproxy.cfg. It resolves when the site serves. */
-  readonly text: pulumi.Output<string>;
+  /** Complete when the site serves. */
+  readonly haproxyConfig: SwarmHaproxyConfig;
 
   constructor(name: string, args: SwarmLoadBalancerArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmLoadBalancer", name, opts);
@@ -82,7 +82,7 @@ export class SwarmLoadBalancer extends LabComponent {
     const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
     reportProgress({ balancer: balancer.containerName, isOnSwarm: true }, config);
     this.service = service;
-    this.text = config.text;
+    this.haproxyConfig = config;
     this.registerOutputs({});
   }
 }

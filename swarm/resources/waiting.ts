@@ -1,5 +1,11 @@
 /** Pure functions that list what an update on a Swarm still waits for. */
-import type { BalancerView, ControlReply } from "../../lib/haproxy/protocol/control";
+import {
+  commandToRenewTasks,
+  isLostByDns,
+  LOST_BY_DNS,
+  type BalancerView,
+  type ControlReply,
+} from "../../lib/haproxy/protocol/control";
 import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
 import type { ServiceTasks, Task } from "../tasks";
 
@@ -35,6 +41,11 @@ export function listWaiting(
     const task = service?.tasks.find(isUp);
     if (task === undefined) continue;
     const server = cluster.servers?.find((server) => server.name === name);
+    if (!isServing(server) && isLostByDns(cluster, Object.values(task.addresses))) {
+      const command = commandToRenewTasks(service!.name);
+      lines.push(`${name} (${LOST_BY_DNS}; if that lasts, run: ${command})`);
+      continue;
+    }
     // A node without Serf enters haproxy.cfg only after a health check. Its old server stays in maintenance until then.
     if (server === undefined || !cluster.file.some((node) => node.name === name)) {
       lines.push(`${name} (has not passed the health check GET ${cluster.healthPath ?? "/"})`);

@@ -16,6 +16,7 @@ export const ALL_KINDS = Object.keys(KINDS) as Kind[];
 export const TARGETS = {
   balancer: "what the balancer serves",
   nodes: "the site's nodes",
+  spareBalancer: "a spare balancer that an update has left",
   site: "the site's containers, networks and images",
   volumes: "the site's volumes",
   settings: "the stack's settings",

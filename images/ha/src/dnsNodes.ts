@@ -48,6 +48,9 @@ export class DnsNodes {
     return [...nodes.values()];
   }
 
+  /** What DNS has listed last; undefined before the first successful lookup. */
+  addresses?: string[];
+
   /** Polls the DNS. Never returns. */
   async follow(): Promise<never> {
     for (; ; await delay(POLL_EVERY_MS)) {
@@ -58,6 +61,7 @@ export class DnsNodes {
       // If the lookup fails, the nodes stay as they are.
       if (records === undefined) continue;
       const addresses = new Set(records.map(({ address }) => address));
+      this.addresses = [...addresses];
       for (const address of addresses) {
         if (!this.tasks.has(address)) void this.add(address);
       }

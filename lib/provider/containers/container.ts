@@ -73,6 +73,24 @@ interface CreateOptions {
   beforeStart?: (created: Docker.Container) => Promise<void>;
 }
 
+/** Finds what the official provider refuses only when it creates a container, which can be after deleting the old one. */
+export function findInvalidArgument(inputs: Inputs): string | undefined {
+  const { networkMode = "", networksAdvanced = [], uploads = [] } = inputs;
+  if (/^(none$|host$|container:)/.test(networkMode) && networksAdvanced.length > 0) {
+    return (
+      `networkMode: got "${networkMode}", expected no such mode, because the container also joins ` +
+      `the network ${networksAdvanced[0].name}`
+    );
+  }
+  for (const { content, contentBase64, file, source } of uploads) {
+    const count = [content, contentBase64, source].filter(Boolean).length;
+    if (count === 1) continue;
+    const problem = `uploads: got ${count > 1 ? "several values" : "no content"} for ${file}, expected one of content, contentBase64 and source`;
+    return count > 1 ? problem : `${problem}; for an empty file, write: source: "/dev/null"`;
+  }
+  return undefined;
+}
+
 /** @param signal aborts the wait for an image pull or a health check */
 export async function createContainerFromInputs(
   inputs: Inputs,
@@ -81,6 +99,8 @@ export async function createContainerFromInputs(
 ): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
+  const problem = findInvalidArgument(inputs);
+  if (problem) throw new Error(problem);
   await pullMissing({ name: image, platform }, signal);
   const body = toCreateOptions(inputs);
   if (autoRemove) body.HostConfig!.AutoRemove = true;
@@ -94,9 +114,9 @@ export async function createContainerFromInputs(
     }
     for (const upload of uploads) {
       const { file, executable, permissions = executable ? "0744" : "0644" } = upload;
-      const decoded = upload.contentBase64 && Buffer.from(upload.contentBase64, "base64");
-      const content =
-        upload.content ?? decoded ?? (upload.source ? readFileSync(upload.source) : "");
+      const content = upload.source
+        ? readFileSync(upload.source)
+        : upload.content || Buffer.from(upload.contentBase64!, "base64");
       await created.putArchive(archiveOf(file, content, parseInt(permissions, 8)), { path: "/" });
     }
     await beforeStart?.(created);

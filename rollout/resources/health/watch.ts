@@ -137,9 +137,9 @@ export class StartupWatcher {
     // In a rollback to another port, that port is the likely cause, and the rollout's report has the remedy.
     const hasOtherPort = currentPort?.otherPort !== undefined;
     const newCheck = hasOtherPort ? undefined : findNewCheck?.(node);
-    // An application that returns 500 has started. After an early rejection, the balancer has named the setting.
+    // An application that returns 500 or is busy has started. After an early rejection, the balancer has named the setting.
     const ifSlow =
-      hasOtherPort || /returned 500|readyTimeout/.test(reason)
+      hasOtherPort || /returned 500|may only be busy|readyTimeout/.test(reason)
         ? ""
         : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     return [

@@ -51,6 +51,7 @@ jest.mock("../../../lib/state/readStackState", () => ({
     Promise.resolve({
       buildArgs: new Map(),
       mounts: new Map(),
+      uploads: new Map(),
       resources: mockFound.site?.leavesSharedProxy ? [mockSharedProxy] : [],
       userResources: [],
       ...mockFound.state,

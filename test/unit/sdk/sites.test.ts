@@ -26,7 +26,8 @@ jest.mock("../../../lib/checks/preflight", () => ({
 }));
 
 jest.mock("../../../lib/state/readStackState", () => ({
-  readStackState: () => Promise.resolve({ resources: [], buildArgs: new Map(), mounts: new Map() }),
+  readStackState: () =>
+    Promise.resolve({ resources: [], buildArgs: new Map(), mounts: new Map(), uploads: new Map() }),
 }));
 
 jest.mock("../../../lib/engine/connect", () => ({

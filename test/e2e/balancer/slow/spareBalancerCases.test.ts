@@ -4,11 +4,14 @@ import { once } from "node:events";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { STACK_LABEL } from "../../../../lib/engine/labels";
+import { BASE_IMAGE, hasImage } from "../../../../lib/engine/image";
+import { heldTagOf } from "../../../../lib/engine/imageStore";
+import { ROLE_LABEL, STACK_LABEL } from "../../../../lib/engine/labels";
 import { TEMPLATE } from "../../../../lib/haproxy/templateLines";
+import { SPARE_ROLE } from "../../../../resources/spareBalancer/isolate";
 import { autoscaleTo } from "../../../support/lab/autoscaler";
 import { engine, LabCheckout } from "../../../support/lab/checkout";
-import { previewEdit } from "../../../support/lab/editedLab";
+import { previewEdit, readIds } from "../../../support/lab/editedLab";
 import { APP_FILE, readGreetings, setGreeting } from "../../../support/lab/greeting";
 import { configOnDisk, eventually, get, inContainer, portOf } from "../../../support/lab/observe";
 import {
@@ -69,7 +72,6 @@ describe("a failure only warns", () => {
     expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
     expect(await configOnDisk(lab)).toContain("x-course");
 
-    // With the containerd image store, this build deletes the running balancer's image.
     lab.edit(HAPROXY_SCRIPT, "until", "# A harmless edit.\n$&");
     expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
 
@@ -113,6 +115,76 @@ test("a rule can rely on what a transform gives the balancer", async () => {
   await lab.up();
   lab.edit(TEMPLATE, /$/, 'backend legacy\n  server old "legacy.internal:${PORT}"\n');
   expect(await lab.up()).not.toContain("warning");
+});
+
+test("a new balancer can rely on a file that a transform uploads", async () => {
+  const upload = '{ file: "/etc/denied.list", content: "/secret", permissions: "0444" }';
+  const transform = `require("@pulumi/pulumi").runtime.registerStackTransformation(({ name, props, opts }) =>
+    name === "ha" && props.uploads ? { props: { ...props, uploads: [...props.uploads, ${upload}] }, opts } : undefined);`;
+  lab.edit("index.ts", "  const state = await", `${transform}\n$&`);
+  await lab.up();
+  addFrontendLine(lab, "http-request deny if { path -f /etc/denied.list }");
+  await lab.up();
+  lab.edit(HAPROXY_SCRIPT, "until", "# A harmless edit.\n$&");
+  expect(await lab.up()).not.toContain("warning");
+  expect((await get(portOf(lab, "httpPort"), "/secret")).status).toBe(403);
+});
+
+test("with either image store, a new image is deployed where no spare balancer can start", async () => {
+  writeFileSync(join(lab.folder, "images/ha/rootfs/etc/members.sh"), "serf members\n");
+  await lab.up();
+  const healthcheck = '{ tests: ["CMD", "sh", "/etc/members.sh"], interval: "1s", retries: 60 }';
+  addBalancerArguments(lab, `healthcheck: ${healthcheck}, wait: true, waitTimeout: 10`);
+  await lab.container("ha").stop();
+  await lab.up();
+
+  lab.edit(HAPROXY_SCRIPT, "until", "# A harmless edit.\n$&");
+  expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
+  expect(await hasImage(engine, heldTagOf(`${STACK}-ha`))).toBe(false);
+});
+
+test("what the official provider refuses deletes no container, and an empty secret works", async () => {
+  // With a writable mount, a failed spare balancer would only warn.
+  const volume = `source: "${STACK}-shared", volumeOptions: { labels: identity.labels }`;
+  const mount = `mounts: [{ type: "volume", target: "/var/tmp", ${volume} }]`;
+  const before = await readIds(STACK);
+  for (const [args, reason] of [
+    ['uploads: [{ file: "/etc/blocked.lst", content: "" }]', "no content for /etc/blocked.lst"],
+    ['networkMode: "none"', 'networkMode: got "none"'],
+    ['networkMode: "host"', 'networkMode: got "host"'],
+  ]) {
+    const undo = addBalancerArguments(lab, `${args}, ${mount}`);
+    expect((await tryUp(lab)).output).toContain(reason);
+    undo();
+    const undoNodes = lab.edit("components/webapp.ts", "    ...member,", `$&\n${args},`);
+    expect((await tryUp(lab)).output).toContain(reason);
+    undoNodes();
+    expect(await readIds(STACK)).toEqual(before);
+  }
+
+  await lab.configureSecret("--path", "appSecrets.empty", "");
+  await lab.up();
+  expect(await inContainer(lab, "s1", "wc", "-c", "/run/secrets/empty")).toMatch(/^0 /);
+  await lab.succeed("preview", "--expect-no-changes");
+});
+
+test("a killed spare balancer is not blamed on the change, and repair removes a leftover one", async () => {
+  const undo = lab.edit(HAPROXY_SCRIPT, "until", "sleep 60\n$&");
+  const update = tryUp(lab);
+  await eventually(() => lab.container("ha-spare").kill());
+  const { code, output } = await update;
+  expect(output).toMatch(/spare balancer was stopped[^]*check it again: npx pulumi up/);
+  expect(output).not.toContain("the change fails");
+  expect(code).not.toBe(0);
+  undo();
+
+  // A kill between the creation and the start leaves such a container.
+  const { Config } = await lab.container("ha").inspect();
+  const Labels = { ...Config.Labels, [ROLE_LABEL]: SPARE_ROLE };
+  await engine.createContainer({ name: `${STACK}-ha-spare`, Image: BASE_IMAGE, Labels });
+  expect((await lab.run("repair")).output).toContain(`Removed ${STACK}-ha-spare`);
+  await expectNoSpareLeft(lab);
+  await expectToServe();
 });
 
 test("a second network deploys, but an invalid upload, a node's address and the wrong network are refused", async () => {

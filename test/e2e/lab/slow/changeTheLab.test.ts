@@ -8,7 +8,7 @@ import {
   readIds,
   removeEditedLab,
 } from "../../../support/lab/editedLab";
-import { countResponsesByNode, inContainer, portOf } from "../../../support/lab/observe";
+import { countResponsesByNode, get, inContainer, portOf } from "../../../support/lab/observe";
 import { ANNOUNCED } from "../../../support/lab/spareBalancer";
 import { parseCommands } from "../../../support/manual/commandsIn";
 
@@ -58,6 +58,9 @@ test("preview, review and update agree on each edit, and a broken variable repla
   ]);
   expect(template.update).toContain("Done: reloaded HAProxy.");
   expect((await getPage()).headers.get("x-course")).toBe("scaling");
+
+  await follow("A second backend");
+  expect((await get(portOf(lab, "httpPort"), "/api")).body).toBe("api");
 
   await follow("A value in the template");
   expect((await getPage()).headers.get("x-course")).toBe(`scaling-${lab.stack}`);

@@ -2,7 +2,7 @@
 import { parse } from "yaml";
 import { runInContainer } from "../../../../lib/engine/exec";
 import type { ProxyNode } from "../../../../lib/haproxy/render";
-import type { SwarmMachine } from "../../../../workshop/machines/project";
+import { connectMachine, type SwarmMachine } from "../../../../workshop/machines/project";
 import { findTask, listRunning } from "../../../support/engine/machines";
 import { eventually } from "../../../support/lab/observe";
 import { FAILED_MACHINE_LIMITS, SwarmLab } from "../../../support/lab/swarmLab";
@@ -45,6 +45,24 @@ const awaitOnlyTask = (node: string) =>
     expect(tasks).toHaveLength(1);
     return tasks[0];
   });
+
+test("a task that DNS has lost gets the command that helps", async () => {
+  const { container, machine } = await awaitOnlyTask("s1");
+  // This removes the record, while Swarm still reports the task as running.
+  const network = connectMachine(machine).getNetwork(swarm.service("heig"));
+  await network.disconnect({ Container: container.id });
+  const command = `docker service update --force ${swarm.service("s1")}`;
+  await eventually(async () => {
+    const { output } = await swarm.command("status");
+    expect(output).toContain(`Docker's DNS does not list it. Run:\n  ${command}`);
+  });
+  await swarm.lab.configure("readyTimeout", 10);
+  expect((await swarm.lab.pulumi("up", "--yes", "--skip-preview")).output).toContain(command);
+  await swarm.lab.configure("readyTimeout", 60);
+
+  await swarm.lab.shell(command);
+  await eventually(async () => expect((await swarm.command("status")).code).toBe(0));
+});
 
 const awaitNewTask = (node: string, ...known: Task[]) =>
   eventually(async () => {

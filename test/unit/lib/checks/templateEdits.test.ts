@@ -1,4 +1,4 @@
-import { findServerProblem } from "../../../../lib/checks/templateEdits";
+import { findEarlyUseServer, findServerProblem } from "../../../../lib/checks/templateEdits";
 
 const check = (lines: string) => findServerProblem(`backend nodes\n${lines}`, ["s1"]);
 
@@ -17,4 +17,12 @@ test.each([
   ".if defined(A)\ndefault-server disabled\n.endif\nserver s1 a:1 check",
 ])("%j is accepted", (lines) => {
   expect(check(lines)).toBeUndefined();
+});
+
+test("a use-server is refused only above those of a rollout", () => {
+  const own = "use-server s1 if { path_beg /admin }";
+  const builtIn = "use-server %[var(txn.last_resort)] if a\nuse-server %[var(txn.successor)] if b";
+  const find = (...lines: string[]) => findEarlyUseServer(["backend nodes", ...lines].join("\n"));
+  expect(find(own, builtIn)).toContain("`use-server s1` in `backend nodes` comes before");
+  expect(find(builtIn, own, "backend api", own)).toBeUndefined();
 });

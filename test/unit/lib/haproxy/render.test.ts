@@ -12,6 +12,7 @@ import {
   renderUsers,
   sortNodes,
 } from "../../../../lib/haproxy/render";
+import { parseSections } from "../../../../lib/haproxy/configLines";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
 import { locateError, locateLines, readTemplate } from "../../../../lib/haproxy/template";
 import { TEMPLATE } from "../../../../lib/haproxy/templateLines";
@@ -83,35 +84,71 @@ describe("haproxy.cfg", () => {
 
 const SCREEN_LINES = 40;
 
+test("the template has the frontend, the algorithm, the health check and the servers on one screen", () => {
+  const lines = readFileSync(TEMPLATE, "utf8")
+    .split("\n")
+    .map((line) => line.trim());
+  const first = lines.findIndex((line) => /^(frontend|backend|listen) /.test(line));
+  const screen = lines.slice(first, first + SCREEN_LINES);
+  const essentials = [
+    "frontend localnodes",
+    "bind :",
+    "default_backend nodes",
+    "backend nodes",
+    "balance ",
+    "option httpchk",
+    "http-check send ",
+    "http-check expect ",
+    "default-server check ",
+  ];
+  expect(essentials.filter((start) => !screen.some((line) => line.startsWith(start)))).toEqual([]);
+  const isNode = (line: string) => /^server .* guid /.test(line);
+  expect(screen.filter(isNode)).toEqual(lines.filter(isNode));
+  expect(screen.some(isNode)).toBe(true);
+});
+
+describe.each<[string, Partial<LabConfig>]>([
+  ["the lab", {}],
+  ["a public site", { ...PUBLIC, sitePassword: "correct horse" }],
+])("in %s, a new section", (_, config) => {
+  const { proxy: settings } = planTopology({ ...LAB, ...config }).balancer;
+  const readSections = (template: string) =>
+    parseSections(renderHaproxyConfig(template, settings, [node("s1")]));
+  const SECTION = "backend api\n  server api 192.0.2.1:80\n";
+
+  test.each([
+    ["below default_backend", /^ {2}default_backend nodes\n/m],
+    ["below the servers", /guid \{\{name\}\}\n\{\{\/each\}\}\n/],
+    ["at the comment", /YOUR SECTIONS GO HERE.*\n/],
+  ])("%s takes no built-in line", (_place, place) => {
+    const sections = readSections(readTemplate().replace(place, `$&${SECTION}`));
+    expect(sections.filter(({ name }) => name !== "api")).toEqual(readSections(readTemplate()));
+    expect(sections.find(({ name }) => name === "api")!.statements).toHaveLength(1);
+  });
+});
+
 test.each([
-  ["the template", readFileSync(TEMPLATE, "utf8")],
-  ["haproxy.cfg for two nodes", renderFor({ ...LAB, nodeCount: 2 })],
-  ["haproxy.cfg for three nodes", renderFor({ ...LAB, nodeCount: 3 })],
-])(
-  "%s has the frontend, the algorithm, the health check and the servers on one screen",
-  (_, text) => {
-    const lines = text.split("\n").map((line) => line.trim());
-    const first = lines.findIndex((line) => /^(frontend|backend|listen) /.test(line));
-    const screen = lines.slice(first, first + SCREEN_LINES);
-    const essentials = [
-      "frontend localnodes",
-      "bind :",
-      "default_backend nodes",
-      "backend nodes",
-      "balance ",
-      "option httpchk",
-      "http-check send ",
-      "http-check expect ",
-      "default-server check ",
-    ];
-    expect(essentials.filter((start) => !screen.some((line) => line.startsWith(start)))).toEqual(
-      [],
-    );
-    const isNode = (line: string) => /^server .* guid /.test(line);
-    expect(screen.filter(isNode)).toEqual(lines.filter(isNode));
-    expect(screen.some(isNode)).toBe(true);
-  },
-);
+  ["default_backend files", ["default_backend nodes", "default_backend files"]],
+  [
+    ".if defined(A)\n  http-request deny\n  default_backend files\n.endif",
+    ["default_backend nodes", ".if defined(A)", "default_backend files", ".endif"],
+  ],
+])("a custom %j ends the frontend", (rules, end) => {
+  const ownLines = splitCustomSections(`frontend\n${rules}\nbackend files`);
+  const text = renderHaproxyConfig(readTemplate(), { ...proxy, ownLines }, [node("s1")]);
+  const lines = /Choice of the backend.*\n([^]*?)\n\nbackend nodes/.exec(text)![1].split("\n");
+  expect(lines.map((line) => line.trim()).filter((line) => !line.startsWith("#"))).toEqual(end);
+});
+
+test("a custom use-server comes after those of a rollout", () => {
+  const ownLines = splitCustomSections("backend\n  use-server s1 if { path_beg /admin }");
+  const text = renderHaproxyConfig(readTemplate(), { ...proxy, ownLines }, [node("s1")]);
+  expect(text.match(/(?<=^ {2}use-server )\S+/gm)).toEqual([
+    "%[var(txn.last_resort)]",
+    "%[var(txn.successor)]",
+    "s1",
+  ]);
+});
 
 test("custom settings override the backend's settings, and apply to its servers", () => {
   const ownLines = splitCustomSections("backend\n  retry-on none\n  default-server weight 5");

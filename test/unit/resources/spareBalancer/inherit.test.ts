@@ -20,7 +20,9 @@ test("a spare balancer gets what a transform has added, but not what the user ha
     mounts: [{ type: "bind", target: "/removed" }],
     networksAdvanced: [{ name: "removed" }],
   };
-  expect(inheritArgs(args, lastArgs, { info, imageEnvs: ["PATH=/bin"] })).toEqual({
+  const uploads = [{ file: "/added.list", contentBase64: "YQ==" }];
+  expect(inheritArgs(args, lastArgs, { info, imageEnvs: ["PATH=/bin"], uploads })).toEqual({
+    uploads,
     image: "new",
     dns: ["10.0.0.53"],
     envs: ["ADDED=1", "ROLE=balancer"],
