@@ -29,7 +29,7 @@ test("a container that the state lacks is replaced if it runs, and added if it d
   await lab.up();
 
   await deleteFromState("Container::s2");
-  expect(await readSummary()).toMatch(/^Replaces s2 in a rolling update/);
+  expect(await readSummary()).toMatch(/^warning: Replaces s2 in a rolling update/);
   await lab.up();
 
   await deleteFromState("Network::\\w+");
