@@ -2,7 +2,7 @@
 import { poll } from "../../lib/engine/poll";
 import { healthOf } from "../../lib/haproxy/render";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
-import type { ServerStatus } from "../../lib/haproxy/serverStatus";
+import { isServing, type ServerStatus } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
 import { readServers } from "./run";
 
@@ -33,6 +33,24 @@ export async function areBusy(
   });
   const limits = { everyMs: POLL_MS, withinMs: Math.max(...durations), signal: context.signal };
   return !(await poll(read, Boolean, limits)) && watched.every(({ hasResponded }) => hasResponded);
+}
+
+/** Waits until the running balancer has these nodes in rotation again. @returns false after the timeout */
+export function awaitRecovery(
+  names: string[],
+  running: string,
+  context: Context,
+): Promise<boolean> {
+  const haveRecovered = async () => {
+    const servers = await readServers(running, context);
+    return names.every((name) => isServing(servers?.find((server) => server.name === name)));
+  };
+  const { signal, timeoutSeconds } = context;
+  return poll(haveRecovered, Boolean, {
+    everyMs: POLL_MS,
+    withinMs: 1000 * timeoutSeconds,
+    signal,
+  });
 }
 
 class BusyWatch {

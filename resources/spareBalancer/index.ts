@@ -23,6 +23,7 @@ import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
 import { explainVisitorCheck, findChangedCheck } from "../../rollout/resources/health/visitorCheck";
 import { progressOf } from "../../rollout/resources/progress";
+import { awaitRecovery } from "./busy";
 import { findDoubt } from "./doubts";
 import { inheritArgs, readUnexplainedUploads } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
@@ -110,15 +111,21 @@ async function checkChange(
   };
   const candidate = { args, declaration, tlsCertificate };
   context.log("info", `checking the change on ${name}${SPARE_SUFFIX}`, true);
-  const failure = await runSpare(candidate, running, context);
-  if (!failure) return;
-
   const runningArgs = inheritArgs(lastArgs, lastArgs, balancer);
   const isReplaced = last
     ? needsReplacement(lastArgs, declared)
     : lastArgs.image !== declared.image;
-  const check = { candidate, failure, running, runningArgs, isReplaced };
-  const doubt = await findDoubt(check, context);
+  const attempt = async () => {
+    const failure = await runSpare(candidate, running, context);
+    const check = failure && { candidate, failure, running, runningArgs, isReplaced };
+    return { failure, doubt: check && (await findDoubt(check, context)) };
+  };
+  const first = await attempt();
+  // One long request can stall a node for both balancers. If the new check has blocked it instead, that happens again.
+  const stalled = first.doubt ? [] : (first.failure?.timedOut ?? []);
+  const isRepeated = stalled.length > 0 && (await awaitRecovery(stalled, running.Id, context));
+  const { failure, doubt } = isRepeated ? await attempt() : first;
+  if (!failure) return;
   if (doubt) {
     const warning = `the change fails on a spare balancer, but is deployed anyway, because ${doubt}.`;
     context.log("warning", `${warning}\n${failure.cause}`);

@@ -27,6 +27,7 @@ export class NodeJudge {
   /** For each node that still has to pass: since when it has failed only here, ms. */
   private failingSince = new Map<string, number>();
   private servers = new Map<string, ServerStatus>();
+  private running: ServerStatus[] = [];
 
   constructor(private readonly declaration: Declaration) {}
 
@@ -36,6 +37,7 @@ export class NodeJudge {
     now: number,
   ): "passed" | "failed" | "waiting" {
     const { nodes, settings } = this.declaration;
+    this.running = running;
     this.servers = new Map(spare.map((server) => [server.name, this.withLastStatus(server)]));
     for (const { name } of spare.filter(isServing)) this.passed.add(name);
     const awaited = running
@@ -63,10 +65,13 @@ export class NodeJudge {
     return [...this.failingSince.keys()].sort(compareNames);
   }
 
-  /** The failing nodes if they have all timed out; otherwise none. */
+  /** The failing nodes if they have all timed out in both balancers; otherwise none. */
   listTimedOut(): string[] {
     const names = this.listFailing();
-    return names.every((name) => this.servers.get(name)?.check.endsWith("TOUT")) ? names : [];
+    const timesOutIn = (servers: ServerStatus[]) => (name: string) =>
+      servers.some((server) => server.name === name && server.check.endsWith("TOUT"));
+    const both = [[...this.servers.values()], this.running];
+    return both.every((servers) => names.every(timesOutIn(servers))) ? names : [];
   }
 
   /** Names the nodes that have not passed, with their last health checks. */

@@ -27,7 +27,7 @@ export interface SpareFailure {
   cause: string;
   /** The first node that has failed its health check. */
   node?: string;
-  /** Set if all failing nodes have timed out: their names. */
+  /** The failing nodes, if they have all timed out in the running balancer too. */
   timedOut?: string[];
 }
 
@@ -71,7 +71,8 @@ export async function runSpare(
   const spare = new SpareContainer();
   try {
     const failure = await startAndWatch(spare, candidate, running, context);
-    if (failure && (await spare.wasKilled())) {
+    // A container that fails while it is created is removed by force, which looks like a kill.
+    if (failure && failure.stage !== "container" && (await spare.wasKilled())) {
       throw new Error(
         `the spare balancer was stopped during its check, so ${running.Name.slice(1)} and its haproxy.cfg stay as they are.\n` +
           "That says nothing about the change. To check it again: npx pulumi up",

@@ -2,7 +2,11 @@
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { SPARE_LABEL } from "../../lib/engine/labels";
-import { container, createContainerFromInputs } from "../../lib/provider/containers/container";
+import {
+  container,
+  createContainerFromInputs,
+  findInvalidArgument,
+} from "../../lib/provider/containers/container";
 import type { Context } from "../../lib/provider/resourceType";
 
 export interface NodeStarter {
@@ -25,6 +29,8 @@ export const dockerStarter: NodeStarter = {
     const isSpare = inputs.labels?.some(({ label }) => label === SPARE_LABEL);
     const ports = inputs.ports?.filter(({ external }) => !(isSpare && external));
     const checked = await container.check!({ ...inputs, ports }, undefined);
+    const problem = findInvalidArgument(checked);
+    if (problem) throw new Error(problem);
     return (await createContainerFromInputs(checked, signal)).id;
   },
 };

@@ -73,7 +73,7 @@ interface CreateOptions {
   beforeStart?: (created: Docker.Container) => Promise<void>;
 }
 
-/** Finds what the official provider refuses only when it creates a container, which can be after deleting the old one. */
+/** Finds what the official provider refuses only when it creates a container, which can be after deleting the old one. The spares ask this first. */
 export function findInvalidArgument(inputs: Inputs): string | undefined {
   const { networkMode = "", networksAdvanced = [], uploads = [] } = inputs;
   if (/^(none$|host$|container:)/.test(networkMode) && networksAdvanced.length > 0) {
@@ -99,8 +99,6 @@ export async function createContainerFromInputs(
 ): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
-  const problem = findInvalidArgument(inputs);
-  if (problem) throw new Error(problem);
   await pullMissing({ name: image, platform }, signal);
   const body = toCreateOptions(inputs);
   if (autoRemove) body.HostConfig!.AutoRemove = true;
@@ -116,7 +114,7 @@ export async function createContainerFromInputs(
       const { file, executable, permissions = executable ? "0744" : "0644" } = upload;
       const content = upload.source
         ? readFileSync(upload.source)
-        : upload.content || Buffer.from(upload.contentBase64!, "base64");
+        : upload.content || Buffer.from(upload.contentBase64 ?? "", "base64");
       await created.putArchive(archiveOf(file, content, parseInt(permissions, 8)), { path: "/" });
     }
     await beforeStart?.(created);

@@ -69,3 +69,17 @@ test.each(["/slow", "/hang"])(
     expect(await configOnDisk(lab)).not.toContain(`uri ${path}`);
   },
 );
+
+test("a node that stalls during the check only delays it", async () => {
+  writeFileSync(join(lab.folder, "rules.cfg"), RATE_LIMIT);
+  await lab.configure("haproxyLines", "rules.cfg");
+  await lab.configure("readyTimeout", 60);
+  const update = lab.up();
+  await eventually(() => lab.container("ha-spare").inspect());
+  await lab.container("s1").pause();
+  // The stall lasts until the first spare balancer has given up.
+  await eventually(() => expect(lab.container("ha-spare").inspect()).rejects.toThrow());
+  await lab.container("s1").unpause();
+  expect(await update).not.toContain("deployed anyway");
+  expect(await configOnDisk(lab)).toContain("sc_http_req_rate");
+});

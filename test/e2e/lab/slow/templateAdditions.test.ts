@@ -168,6 +168,26 @@ test("a use-server above the built-in rules is refused", async () => {
   expect((await tryUp(lab)).output).toMatch(/nothing was changed[^]*move it below/);
 });
 
+test("requests that a rule below the servers refuses do not excuse a broken page", async () => {
+  add({ belowServers: "  http-request deny if { url_param(bot) -m found }" });
+  await lab.up();
+  for (let i = 0; i < 200; i++) expect((await request("/?bot=1")).status).toBe(403);
+  undos.push(lab.edit(APP_FILE, "return { hello", "if (request.url) throw new Error();\n$&"));
+  let output = "";
+  await sendDuring(
+    urlOf("/"),
+    () => 5,
+    async () => {
+      await sendDuring(
+        urlOf("/?bot=1"),
+        () => 15,
+        async () => ({ output } = await tryUp(lab)),
+      );
+    },
+  );
+  expect(output).toContain("the canary check failed");
+});
+
 test("haproxyLines can have a default_backend, and a use-server that hides no broken page", async () => {
   const rules = [
     "frontend",

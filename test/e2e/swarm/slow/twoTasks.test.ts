@@ -56,11 +56,13 @@ test("a task that DNS has lost gets the command that helps", async () => {
     const { output } = await swarm.command("status");
     expect(output).toContain(`Docker's DNS does not list it. Run:\n  ${command}`);
   });
-  await swarm.lab.configure("readyTimeout", 10);
+  // Only an update that changes something waits for the nodes.
+  await swarm.lab.configure("nodeCount", 3);
   expect((await swarm.lab.pulumi("up", "--yes", "--skip-preview")).output).toContain(command);
-  await swarm.lab.configure("readyTimeout", 60);
 
   await swarm.lab.shell(command);
+  await swarm.lab.configure("nodeCount", 2);
+  await swarm.lab.up();
   await eventually(async () => expect((await swarm.command("status")).code).toBe(0));
 });
 
