@@ -194,8 +194,8 @@ describe("before the first step", () => {
 });
 
 test("the course's excerpt of the finished haproxy.cfg goes from the frontend to the servers", async () => {
-  const says = /^frontend [^]*balance roundrobin[^]*option httpchk[^]*server s2 .*\n\n.*\n$/m;
-  expectOutcome(await lab.shell(findCommand("=== Load balancing")), 0, says);
+  const says = /^frontend [^]*balance roundrobin[^]*http-check send[^]*server s2 /m;
+  expectOutcome(await lab.shell(findCommand("frontend localnodes|")), 0, says);
 });
 
 test("a report before the first step has all questions, and says how to get the evidence", () => {
