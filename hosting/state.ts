@@ -1,18 +1,18 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
 import { prefixOf } from "../lib/engine/containerName";
-import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { NETWORK_NAME } from "../lib/plan/topology";
 import { suffixOf } from "../lib/settings/nodeName";
 import { findRecordedNetwork } from "../lib/site/renamedNetwork";
-import type { StackState, RecordedResource } from "../lib/state/stackState";
+import type { StackState } from "../lib/state/stackState";
 import type { ImagesByService } from "../lib/settings/version";
 import { EMPTY_VALUE } from "../summary/sources";
 import { findRecordedSources } from "../summary/state";
-import { imageOf, type Service } from "./compose/model";
+import { imageOf } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
-import { listOutputs, readRecordedServices, type RecordedServices } from "./compose/stopped";
+import { readRecordedServices, type RecordedServices } from "./compose/stopped";
 import type { RelayVersion } from "./relayOrder";
+import { listStored, listStoredContainers } from "./stored";
 
 export interface HostingState extends StackState {
   /** Addresses of the nodes that Docker Compose runs, by node name. */
@@ -38,46 +38,28 @@ export interface HostingState extends StackState {
 /** The inspected host, with the recorded state that hosting's checks need. */
 export type HostingHost = Host & { recorded: HostingState };
 
-export type HostingResource = RecordedResource & {
-  outputs?: {
-    service?: Service;
-    container?: string;
-    names?: string[];
-    webImage?: string;
-    otherImages?: ImagesByService;
-    externalVolumes?: string[];
-  };
-};
-
 export function readHostingState(recorded: StackState): HostingState {
-  const resources: HostingResource[] = recorded.resources;
-  const outputsOf = (type: string) => listOutputs<HostingResource["outputs"]>(resources, type);
-  const [project] = outputsOf("lab:index:ComposeProject");
-  const [config] = listOutputs<{ __declaration?: Declaration } | undefined>(
-    resources,
-    "lab:index:HaproxyConfig",
-  );
-  const services = readRecordedServices(resources);
+  const project = listStored(recorded, "ComposeProject").at(0);
+  const config = listStored(recorded, "HaproxyConfig").at(0);
+  const services = readRecordedServices(recorded);
   const network = findRecordedNetwork(recorded);
   return {
     ...recorded,
     namePrefix: network && prefixOf(network.name, NETWORK_NAME),
     addresses: new Map(
-      resources.flatMap(({ urn, outputs }) => {
-        const address = outputs?.service?.networks?.[LAB_NETWORK]?.ipv4_address;
-        return address ? [[urn.replace(/.*::/, ""), address]] : [];
+      listStoredContainers(recorded).flatMap(({ name, service }) => {
+        const address = service?.networks?.[LAB_NETWORK]?.ipv4_address;
+        return address ? [[name, address]] : [];
       }),
     ),
     ports: new Map(
       config?.__declaration?.nodes.map(({ name, port }) => [suffixOf(name).slice(1), port]),
     ),
-    relays: new Map(
-      outputsOf("lab:index:ComposeRelay").map((relay) => [relay!.name!, relay as RelayVersion]),
+    relays: new Map(listStored(recorded, "ComposeRelay").map((relay) => [relay.name, relay])),
+    sharedProxies: listStored(recorded, "Entrance").flatMap(({ container, names }) =>
+      names?.length ? container : [],
     ),
-    sharedProxies: outputsOf("lab:index:Entrance").flatMap((proxy) =>
-      proxy?.names?.length ? proxy.container! : [],
-    ),
-    deployed: readDeployed(resources, services),
+    deployed: readDeployed(recorded, services),
     composeProject: project?.name,
     services,
     externalVolumes: project?.externalVolumes ?? [],
@@ -91,14 +73,12 @@ export function findDeployedProject(recorded: StackState): string | undefined {
 }
 
 /** The images that the program has built, and the images that Docker Compose has pulled. */
-function readDeployed(resources: HostingResource[], recorded?: RecordedServices): ImagesByService {
-  const built = new Map(resources.map(({ outputs }) => [outputs?.imageName, outputs?.repoDigest]));
-  const webapp = resources.find(({ urn }) => urn.endsWith("Image::webapp"))?.outputs;
-  if (!recorded) return webapp?.repoDigest ? { "": webapp.repoDigest } : {};
+function readDeployed(state: StackState, recorded?: RecordedServices): ImagesByService {
+  if (!recorded) return state.webappImage ? { "": state.webappImage } : {};
   const { project, others = [], services, web } = recorded;
-  const pulled = resources.find(({ type }) => type === "lab:index:ComposeServices")?.outputs;
+  const pulled = listStored(state, "ComposeServices").at(0);
   const findImage = (name: string) =>
-    built.get(imageOf({ name: project }, name, services[name])) ??
+    state.imageIds.get(imageOf({ name: project }, name, services[name])) ??
     (name === web ? pulled?.webImage : pulled?.otherImages?.[name]);
   const images = [web, ...others].map(
     (name) => [name === web ? "" : name, findImage(name)] as const,

@@ -10,7 +10,7 @@ import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import { groupCountOf } from "../rollout/checks/planSpares";
 import { splitIntoGroups } from "../rollout/groups";
 import { BRIEFLY, namesWith, type Fate, type ServiceChange, type SiteChange } from "./containers";
-import { isRecordedAsStopped, listRecordedContainers, readRecordedConfig } from "./state";
+import { isRecordedAsStopped, listRecordedContainers } from "./state";
 
 export interface SiteResources {
   plan: PlannedSite;
@@ -42,7 +42,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const recorded = listRecordedContainers(state);
   const declared = containersOf(topology).map(({ name }) => name);
   const text = (await peek(args.haproxyConfig.text)) ?? "";
-  const lastText = readRecordedConfig(state) ?? text;
+  const lastText = state.haproxyConfig ?? text;
   const isNode = matchSiteServers(text, declared);
 
   const { runningUnrecorded = [] } = findings;

@@ -1,6 +1,7 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
 import { parseUrn } from "../lib/provider/protocol";
 import type { FileSources } from "../lib/state/fileSources";
+import { createLookup, findContainer } from "../lib/state/lookup";
 import type { StackState } from "../lib/state/stackState";
 import { compareNames } from "../lib/text/compareNames";
 import type { ProgramSources } from "./program";
@@ -24,18 +25,13 @@ export function listRecordedContainers({ resources, site, userResources }: Stack
     .sort(compareNames);
 }
 
-/** A refresh marks a stopped container: the Docker provider in `mustRun`, and `ComposeNode` in `state`. */
-export function isRecordedAsStopped({ resources }: StackState, containerName: string): boolean {
-  const container = resources.find(({ outputs }) => outputs?.name === containerName);
-  const { mustRun, state } = (container?.outputs ?? {}) as { mustRun?: boolean; state?: string };
+export function isRecordedAsStopped(recorded: StackState, containerName: string): boolean {
+  const { mustRun, state } = findContainer(recorded, containerName);
   return mustRun === false || Boolean(state);
 }
 
-export const readRecordedConfig = ({ resources }: StackState): string | undefined =>
-  resources.find(({ type }) => type.endsWith("HaproxyConfig"))?.outputs?.text;
+const listStored = createLookup<{ Summary: { __sources?: RecordedSources } }>();
 
 /** @returns undefined before the first update, and for older states */
-export function findRecordedSources({ resources }: StackState): RecordedSources | undefined {
-  const outputs = resources.find(({ type }) => type === "lab:index:Summary")?.outputs;
-  return (outputs as { __sources?: RecordedSources } | undefined)?.__sources;
-}
+export const findRecordedSources = (state: StackState): RecordedSources | undefined =>
+  listStored(state, "Summary")[0]?.__sources;

@@ -8,7 +8,7 @@ import type { Topology } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { explainMoveToSwarm } from "../lib/settings/swarmSettings";
-import type { StackState } from "../lib/state/stackState";
+import { hasResource, type Recorded } from "../lib/state/lookup";
 import type { SwarmOrder } from "../summary/containers";
 
 /** Placement constraints: which engines may run nodes. */
@@ -27,8 +27,8 @@ export function planOrder({ updateOrder }: LabConfig, { folder, hasAgent }: App)
 }
 
 /** A Swarm task cannot have a fixed address, so containers are addressed by name. */
-export function planSwarm(config: LabConfig, recorded?: Pick<StackState, "resources">): Topology {
-  if (recorded?.resources.some(({ type }) => type === "lab:index:ComposeProject")) {
+export function planSwarm(config: LabConfig, recorded?: Recorded): Topology {
+  if (recorded && hasResource(recorded, "ComposeProject")) {
     refuse(
       `orchestrator: got "swarm", expected docker, because stack ${config.stack} runs a Compose project, ` +
         `whose services and volumes a Swarm would not have; ${explainMoveToSwarm()}`,

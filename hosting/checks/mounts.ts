@@ -4,7 +4,7 @@ import type Docker from "dockerode";
 import type { BackendFindings, Check } from "../../lib/checks/host";
 import { nodeOf } from "../compose/containers";
 import { listSharedMounts } from "../compose/sharedData";
-import { listRecordedParts } from "../compose/stopped";
+import { listStored } from "../stored";
 import { asOriginal } from "../../lib/pulumi/asOriginal";
 import { findLostMount } from "../../lib/engine/mounts";
 import type { Sources } from "../compose/buildContexts";
@@ -49,7 +49,7 @@ export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>
 export const checkMovedData: Check = ({ topology }, { engine, recorded }) => {
   const { folder, model } = asOriginal(topology.app.compose!);
   const problems: string[] = [];
-  for (const part of listRecordedParts(recorded.resources)) {
+  for (const part of listStored(recorded, "ComposeServices")) {
     if (part.__project !== model.name) continue;
     for (const [name, deployed] of Object.entries(part.services)) {
       const declared = (model.services[name]?.volumes ?? []).map(({ source }) => source);

@@ -1,4 +1,5 @@
 /** Decides which volumes the nodes of an application without a compose file get for the `VOLUME`s of their image. */
+import { hasResource } from "../../lib/state/lookup";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { BackendFindings, DeclaredLab, EngineFindings } from "../../lib/checks/host";
@@ -87,8 +88,7 @@ export async function inspectNodeVolumes(
 
 /** The example application's nodes do not count, because they say nothing about the image that replaces it. */
 const isDeployed = ({ nodes }: Backend, { recorded }: HostingHost) =>
-  recorded.labels.has(nodes[0].containerName) &&
-  recorded.resources.some(({ type }) => type === "lab:index:ImageVolumes");
+  recorded.labels.has(nodes[0].containerName) && hasResource(recorded, "ImageVolumes");
 
 export async function listSiteContainers(host: HostingHost) {
   const names = host.containers.filter(({ own }) => own).map(({ name }) => name);

@@ -1,6 +1,8 @@
 /** Finds the services of a compose file that should be running but are not, for updates and for `status`. */
 import type Docker from "dockerode";
+import type { Recorded } from "../../lib/state/lookup";
 import { assignRoles, listByRole } from "../release/roles";
+import { listStored } from "../stored";
 import { listReplicas } from "./containers";
 import { countReplicas, type ComposeModel } from "./model";
 
@@ -56,18 +58,8 @@ export function listStopped(recorded: RecordedServices, containers: ContainerSum
     });
 }
 
-/** The resources of Pulumi's state. */
-type Resources = { type: string; outputs?: object }[];
-
-export const listOutputs = <T>(resources: Resources, type: string) =>
-  resources.filter((resource) => resource.type === type).map(({ outputs }) => outputs as T);
-
-/** The services that start before the nodes, and those that start after them. */
-export const listRecordedParts = (resources: Resources) =>
-  listOutputs<RecordedPart>(resources, "lab:index:ComposeServices");
-
-export function readRecordedServices(resources: Resources): RecordedServices | undefined {
-  const parts = listRecordedParts(resources);
+export function readRecordedServices(state: Recorded): RecordedServices | undefined {
+  const parts = listStored(state, "ComposeServices");
   if (parts.length === 0) return undefined;
   return {
     project: parts[0].__project,
@@ -75,15 +67,6 @@ export function readRecordedServices(resources: Resources): RecordedServices | u
     web: parts[0].__web,
     others: parts[0].__others,
     services: Object.assign({}, ...parts.map(({ services }) => services)) as Services,
-    ended: listOutputs<{ ended?: string[] } | undefined>(resources, "lab:index:Compose")[0]?.ended,
+    ended: listStored(state, "Compose")[0]?.ended,
   };
-}
-
-/** See hosting/resources/servicesInputs.ts. */
-interface RecordedPart {
-  services: Services;
-  __project: string;
-  __folder: string;
-  __web: string;
-  __others?: string[];
 }

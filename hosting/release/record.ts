@@ -4,22 +4,12 @@ import type { StackState } from "../../lib/state/stackState";
 import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
 import { currentVersionOf, listEarlierVersions } from "../../lib/state/versions";
 import type { ComposeModel, ComposeProject } from "../compose/model";
-import { listOutputs, readRecordedServices } from "../compose/stopped";
-import type { ComposeServicesInputs } from "../resources/servicesInputs";
+import { readRecordedServices } from "../compose/stopped";
+import { listStored } from "../stored";
 import { explainHalfRelease } from "./halfRelease";
-import type { Project, ProjectChange, ReleasedProject } from "./project";
+import type { Project, ReleasedProject } from "./project";
 import { listProxyTargets } from "./requests";
 import { assignRoles, type ServiceRecord } from "./roles";
-
-/** See hosting/resources/composeRelease.ts. */
-export interface ReleaseRecord {
-  /** Secret, so only the program and the provider can read it. */
-  __change: ProjectChange;
-  /** The outputs `done` of the project's parts, which change with each of their updates. */
-  __parts: string[];
-}
-
-type RecordedPart = ComposeServicesInputs & { done?: string };
 
 export interface DeployedProject {
   released: ReleasedProject;
@@ -39,13 +29,12 @@ export interface DeployedProject {
 }
 
 /** @returns undefined for older states, and before the first successful update */
-const findReleaseRecord = ({ resources }: StackState): ReleaseRecord | undefined =>
-  listOutputs<ReleaseRecord>(resources, "lab:index:ComposeRelease")[0];
+const findReleaseRecord = (state: StackState) => listStored(state, "ComposeRelease").at(0);
 
 /** Whether an update has worked on the services since the last release, and then failed. Needs no secret of the state. */
 export function hasUnfinishedUpdate(state: StackState): boolean {
   const [released] = findReleaseRecord(state)?.__parts ?? [];
-  const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices");
+  const parts = listStored(state, "ComposeServices");
   // A successful rollback records an empty value, and a failed one has tried no new version.
   if (typeof released !== "string" || released === "") return false;
   return !parts.some(({ __isRollback, done }) => __isRollback || done === released);
@@ -62,7 +51,7 @@ const readReleasedImages = ({ release }: StackState, web: string) =>
 
 /** See {@link explainHalfRelease}. Needs no secret of the state. */
 export function findHalfRelease(state: StackState, containers: Docker.ContainerInfo[]) {
-  const services = readRecordedServices(state.resources);
+  const services = readRecordedServices(state);
   if (!services) return undefined;
   const { project: name, web } = services;
   const released = { model: { name }, nodeServices: [web], images: readReleasedImages(state, web) };
@@ -70,8 +59,8 @@ export function findHalfRelease(state: StackState, containers: Docker.ContainerI
 }
 
 /** Clock time at which an update last accepted the services, ms; see hosting/resources/composeOutcome.ts. */
-export const findCheckTime = ({ resources }: StackState): number =>
-  listOutputs<{ __checkedAt?: number }>(resources, "lab:index:ComposeOutcome")[0]?.__checkedAt ?? 0;
+export const findCheckTime = (state: StackState): number =>
+  listStored(state, "ComposeOutcome")[0]?.__checkedAt ?? 0;
 
 export const withRoles = (project: ComposeProject, observed: ServiceRecord = {}): Project => ({
   ...project,
@@ -79,20 +68,12 @@ export const withRoles = (project: ComposeProject, observed: ServiceRecord = {})
 });
 
 /** What the last update, if it was a rollback, has not restored: one sentence for each service. */
-export const listUnrestored = ({ resources }: StackState): string[] =>
-  listOutputs<{ __unrestored?: string[] } | undefined>(resources, "lab:index:Compose")[0]
-    ?.__unrestored ?? [];
-
-/** The values of the variables for secrets and configs at the last successful update. Older states have none. */
-const readReleasedVariables = ({ resources }: StackState) =>
-  listOutputs<{ __variables?: Project["variables"] } | undefined>(resources, "lab:index:Compose")[0]
-    ?.__variables;
+export const listUnrestored = (state: StackState): string[] =>
+  listStored(state, "Compose")[0]?.__unrestored ?? [];
 
 /** Needs the state's secrets. @returns undefined if the state has no project with this name */
 export function readDeployedProject(state: StackState, name: string): DeployedProject | undefined {
-  const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices").filter(
-    ({ __project }) => __project === name,
-  );
+  const parts = listStored(state, "ComposeServices").filter(({ __project }) => __project === name);
   const first = parts.find(({ services, __web }) => __web in services);
   if (!first) return undefined;
   const attempted = {
@@ -108,9 +89,9 @@ export function readDeployedProject(state: StackState, name: string): DeployedPr
   const images = readReleasedImages(state, nodeServices[0]);
   const observed = {
     running: Object.keys(images),
-    ended: readRecordedServices(state.resources)!.ended,
+    ended: readRecordedServices(state)!.ended,
   };
-  const variables = readReleasedVariables(state);
+  const variables = listStored(state, "Compose")[0]?.__variables;
   return {
     released: { ...withRoles({ model, nodeServices }, observed), images, variables },
     observed,

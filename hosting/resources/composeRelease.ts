@@ -6,7 +6,7 @@ import { readUnattended } from "../../lib/pulumi/unattended";
 import { CANNOT_START } from "../../rollout/resources/failure";
 import { inspectReplicas, selectReplicas, type Replica } from "../compose/replicas";
 import type { Project } from "../release/project";
-import type { ReleaseRecord } from "../release/record";
+import type { ReleaseRecord } from "../stored";
 import { listFollowers, shouldRecord } from "../release/roles";
 import { summarizeHealth, type Health } from "../release/verdict";
 import { beginServiceStep } from "./serviceSteps";

@@ -3,6 +3,7 @@ import { formatGaps, type HiddenRequestPart } from "../haproxy/accessGaps";
 import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
+import { hasResource } from "../state/lookup";
 import type { StackState } from "../state/stackState";
 
 const DEPENDENCY_NAMES: Record<HiddenRequestPart, string> = {
@@ -57,7 +58,7 @@ export function checkClosed(
   { gaps = [] }: Pick<ProxySettings, "gaps">,
   { proxy, resources }: Pick<StackState, "proxy" | "resources">,
 ): string[] {
-  const hasComposeFile = resources.some(({ type }) => type === "lab:index:ComposeServices");
+  const hasComposeFile = hasResource({ resources }, "ComposeServices");
   // Older states do not record the gaps of a compose file.
   const mayBeOpen = proxy?.gaps ? formatGaps(proxy.gaps, "bypass") !== "" : hasComposeFile;
   const bypasses = mayBeOpen ? "" : formatGaps(gaps, "bypass");

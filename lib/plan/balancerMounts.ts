@@ -15,11 +15,17 @@ const FOLDERS = [
 
 export const isBalancerFolder = (path = ""): boolean => FOLDERS.includes(path.replace(/\/$/, ""));
 
+interface Mount {
+  type: string;
+  target: string;
+  readOnly?: boolean;
+}
+
 /** The mounts that the balancer can write to, but a spare balancer only reads. */
 export function listAddedWritableMounts({
   mounts,
   volumes,
-}: Pick<Unwrap<ContainerArgs>, "mounts" | "volumes">): string[] {
+}: Pick<Unwrap<ContainerArgs>, "volumes"> & { mounts?: Mount[] | null }): string[] {
   const paths = [
     ...(mounts ?? [])
       .filter(({ readOnly, type }) => !readOnly && type !== "tmpfs")

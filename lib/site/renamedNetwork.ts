@@ -14,11 +14,7 @@ import { isSiteNetwork, type StackState } from "../state/stackState";
 export function findRecordedNetwork({ resources }: StackState): RecordedNetwork | undefined {
   const network = resources.find(isSiteNetwork);
   if (!network) return undefined;
-  const { driver, ipamConfigs, name } = network.outputs as {
-    driver?: string;
-    ipamConfigs?: { subnet?: string }[];
-    name: string;
-  };
+  const { driver, ipamConfigs, name = "" } = network.outputs ?? {};
   return { urn: network.urn, name, subnet: ipamConfigs?.[0]?.subnet, driver };
 }
 

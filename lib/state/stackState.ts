@@ -1,4 +1,6 @@
 /** What Pulumi's state records about a site. */
+import type { ContainerArgs } from "@pulumi/docker";
+import type { Unwrap } from "@pulumi/pulumi";
 import { STACK_LABEL, type Label } from "../engine/labels";
 import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxySettings } from "../haproxy/proxySettings";
@@ -49,6 +51,8 @@ export interface StackState {
   buildArgs: Map<string, Record<string, string>>;
   /** The references that the program uses for these images, by name: the id, or a registry name with a digest. */
   imageIds: Map<string, string>;
+  /** The reference of the image `webapp` among these. */
+  webappImage?: string;
   /** The images that your Pulumi program builds outside of its sites. */
   userImages: UserImage[];
   /** URNs of the resources in the whole stack that belong to no site. */
@@ -59,7 +63,7 @@ export interface StackState {
   dockerProvider?: DockerProvider;
   /** Whether the state already records the format of this version. */
   hasCurrentFormat?: boolean;
-  /** The resources of the site, for features that record more; see hosting/state.ts. */
+  /** The resources of the site, for features that record more; see lookup.ts. */
   resources: RecordedResource[];
 }
 
@@ -77,8 +81,10 @@ export interface UploadedFile {
 }
 
 interface RecordedMount {
+  type: string;
   source?: string;
   target: string;
+  readOnly?: boolean;
   volumeOptions?: object | null;
 }
 
@@ -92,11 +98,16 @@ export interface RecordedResource {
     labels?: Label[] | null;
     mounts?: RecordedMount[] | null;
     uploads?: UploadedFile[] | null;
+    volumes?: Unwrap<ContainerArgs["volumes"]>;
+    /** A refresh marks a stopped container: the Docker provider in `mustRun`, and `ComposeNode` in `state`. */
+    mustRun?: boolean;
+    state?: string;
+    driver?: string;
+    ipamConfigs?: { subnet?: string }[];
     labId?: string;
     text?: string;
     backends?: Record<string, string>;
     __startTimes?: Record<string, number>;
-    runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
     __sources?: {
       files?: FileSources;
@@ -193,6 +204,7 @@ export function parseStackState(
       ),
     ),
     imageIds: new Map(listBuilt(resources).map(({ name, id }) => [name, id])),
+    webappImage: listBuilt(resources).find(({ urn }) => urn.endsWith("Image::webapp"))?.id,
     userImages:
       site === undefined ? [] : listBuilt(stackResources).filter(({ urn }) => !isInSite(urn)),
     userResources: stackResources.filter(isAddedByUser).map(({ urn }) => urn),

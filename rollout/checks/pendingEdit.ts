@@ -3,6 +3,7 @@ import { isEdited, readTemplate } from "../../lib/haproxy/template";
 import { TEMPLATE } from "../../lib/haproxy/templateLines";
 import { listAddedWritableMounts } from "../../lib/plan/balancerMounts";
 import type { Topology } from "../../lib/plan/topology";
+import { findContainer } from "../../lib/state/lookup";
 import type { StackState } from "../../lib/state/stackState";
 import type { PendingEdit } from "../inputs";
 
@@ -23,9 +24,6 @@ export function findPendingEdit(
     files.push(config.haproxyLines || "haproxyLines");
   }
   if (files.length === 0) return undefined;
-  const container = recorded.resources.find(
-    ({ outputs }) => outputs?.name === balancer.containerName,
-  );
-  const mounts = listAddedWritableMounts((container?.outputs ?? {}) as object);
-  return { files, canBeRefused: mounts.length === 0 };
+  const added = listAddedWritableMounts(findContainer(recorded, balancer.containerName));
+  return { files, canBeRefused: added.length === 0 };
 }

@@ -4,8 +4,7 @@ import { isLoopback } from "../../lib/engine/address";
 import { connectDocker } from "../../lib/engine/connect";
 import type { Visit } from "../../lib/haproxy/protocol/visit";
 import { ALL_IPV4 } from "../../lib/settings/publishAddress";
-import type { StoredResource } from "../../lib/state/stackExport";
-import type { SpareNodesInputs } from "../../rollout/inputs";
+import { listVisitorPaths } from "../../rollout/state";
 import {
   awaitPath,
   explainUnconfirmed,
@@ -31,13 +30,9 @@ export interface TriedPaths {
 }
 
 export async function tryVisitorPaths(stack: Stack): Promise<TriedPaths> {
-  const { resources } = await stack.readState();
   const reasons = new Set<string>();
   let proxy: SiteAddress | undefined;
-  for (const { inputs, type } of resources as StoredResource[]) {
-    if (type !== "lab:index:SpareNodes") continue;
-    const { __path: path, __suffix: suffix, balancer } = inputs as SpareNodesInputs;
-    if (!path) continue;
+  for (const { balancer, path, suffix } of listVisitorPaths(await stack.readState())) {
     const kept = { ...path, proxies: path.proxies.filter(({ isReplaced }) => !isReplaced) };
     const { Image: image } = await connectDocker().getContainer(balancer).inspect();
     const results = await awaitPath(kept, { image });

@@ -59,7 +59,11 @@ jest.mock("../../../lib/state/readStackState", () => ({
 }));
 
 jest.mock("../../../lib/engine/connect", () => ({
-  connectDocker: () => ({ listContainers: () => Promise.resolve([]) }),
+  connectDocker: () => ({
+    listContainers: () => Promise.resolve([]),
+    getContainer: () => ({ inspect: () => Promise.resolve(undefined) }),
+  }),
+  ignoreNotFound: () => undefined,
   readPlatform: () => Promise.resolve("linux/s390x"),
 }));
 jest.mock("../../../swarm/address", () => ({

@@ -75,7 +75,7 @@ function setRunning(nodes: Record<string, number>, worker?: number): void {
 /** The image of the last update, whether or not that has succeeded. */
 const builtResource = (version: number) => ({
   urn: "Image::webapp",
-  outputs: { repoDigest: id(version) },
+  outputs: { imageName: "shop", repoDigest: id(version) },
 });
 
 // Version 2 is the last release.

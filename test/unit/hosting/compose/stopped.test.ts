@@ -55,9 +55,11 @@ test("a service that a provider runs has no container, and is not stopped", () =
 
 test("with an older state, a completed job that no service waits for counts as stopped", () => {
   const inputs = { services, __project: "shop", __web: "web" };
-  const olderState = readRecordedServices([
-    { type: "lab:index:Compose", outputs: {} },
-    { type: "lab:index:ComposeServices", outputs: inputs },
-  ]);
+  const olderState = readRecordedServices({
+    resources: [
+      { urn: "compose", type: "lab:index:Compose", outputs: {} },
+      { urn: "services", type: "lab:index:ComposeServices", outputs: inputs as object },
+    ],
+  });
   expect(listStopped(olderState!, [running, ...jobs])).toEqual(["seed"]);
 });

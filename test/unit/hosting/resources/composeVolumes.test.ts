@@ -13,8 +13,8 @@ import {
   type VolumeNames,
 } from "../../../../hosting/compose/volumeRecord";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../../../lib/engine/labels";
-import { readHostingState, type HostingResource } from "../../../../hosting/state";
-import { parseStackState } from "../../../../lib/state/stackState";
+import { readHostingState } from "../../../../hosting/state";
+import { parseStackState, type RecordedResource } from "../../../../lib/state/stackState";
 import { checkImageVolumes } from "../../../../hosting/resources/composeVolumes";
 
 type ListedVolume = Parameters<typeof classifyVolumes>[0][number];
@@ -95,7 +95,7 @@ describe("the data of a project", () => {
       { urn: "", type: "lab:index:ComposeServices", outputs: services },
     ];
     expect(
-      readHostingState(parseStackState(resources as HostingResource[], "dev")).externalVolumes,
+      readHostingState(parseStackState(resources as RecordedResource[], "dev")).externalVolumes,
     ).toEqual(["media", "s3-data"]);
   });
 });

@@ -6,10 +6,18 @@ import { listRecordedContainers } from "../../../../summary/state";
 const readStored = (file: string) =>
   parseStackExport(readFileSync(`test/states/${file}`, "utf8")).resources;
 
-test.each(readdirSync("test/states").filter((file) => /^\w.*\.json$/.test(file)))(
+test.each(readdirSync("test/states").filter((file) => /^\w+-(?!program).*\.json$/.test(file)))(
   "the state %s has no resource of a user",
   (file) => expect(parseStackState(readStored(file), "dev").userResources).toEqual([]),
 );
+
+test("the stored program has its database, its network and its images as resources of the user", () => {
+  const { userResources } = parseStackState(readStored("e1695f1b-program.json"), "dev");
+  expect(userResources).toEqual(
+    expect.arrayContaining([expect.stringMatching(/Container::database$/)]),
+  );
+  expect(userResources.filter((urn) => urn.includes("LoadBalancedSite"))).toEqual([]);
+});
 
 test.each([
   ["", "docker:index/container:Container", "redis"],
