@@ -1,5 +1,5 @@
 /** These packages are ES modules or import one, which Jest supports only with an experimental flag of Node.js. */
-const ES_MODULES = "(@fastify/cookie|cookie|dts-bundle-generator|fast-check)/";
+const ES_MODULES = "(@exodus/bytes|@fastify/cookie|cookie|dts-bundle-generator|fast-check)/";
 
 const common = {
   transform: {

@@ -215,7 +215,7 @@ const ALLOWED = KEYS.filter((key) => !NOT_FOR_COMPONENTS.some((other) => other =
  * @throws pulumi.RunError for unknown keys, and for values that are not known before the update
  */
 async function readSettings(name: string, settings: SiteArgs["settings"] = {}) {
-  const { problems } = checkKeys(Object.keys(settings), ALLOWED);
+  const problems = checkKeys(Object.keys(settings), ALLOWED);
   const read = Object.entries(settings).map(async ([key, value]) => {
     if (await isKnown(pulumi.output(value))) return [key, await awaitOutputs(value)];
     problems.push(`${key}: expected a value that a preview knows`);

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { connectDocker } from "../lib/engine/connect";
 import { ignoreNoEngine } from "../lib/engine/errors";
@@ -21,7 +21,7 @@ import { checkClone, takeOverClone } from "./init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
 import { listFileModeWarnings } from "./init/fileModes";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
-import { completeIgnored, listIgnored } from "./init/ignored";
+import { completeIgnored, listDockerIgnoreFiles, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/program";
 import { replaceUserFile } from "./stack/replaceUserFile";
@@ -95,6 +95,7 @@ async function init({
     const files = takeOverClone(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
+  for (const file of listDockerIgnoreFiles(sources)) await addLines(file, [], "ignores", yes);
   for (const [file, lines] of listIgnored(sources, hasOwnFolder)) {
     await addLines(file, lines, "ignores", yes);
   }
@@ -186,15 +187,14 @@ async function addLines(
   effect: string,
   isConfirmed: boolean,
 ): Promise<void> {
-  const before = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
-  const completed = completeIgnored(before, lines);
+  const completed = completeIgnored(file, lines);
   if (completed === undefined) return;
   const added = completed.added.join(", ");
   const question = added
     ? `Add ${added} to ${file}?`
     : `Convert ${file} to UTF-8, so that it works?`;
   const isAllowed =
-    before.length === 0 ||
+    !statSync(file, { throwIfNoEntry: false })?.size ||
     isConfirmed ||
     (await confirm(wrapForTerminal(question), { defaultsToYes: true }));
   if (isAllowed) replaceUserFile(file, completed.content);

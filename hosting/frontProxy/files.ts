@@ -1,9 +1,9 @@
 /** The files that a project copies or mounts into the container of a proxy. Only the files that a reader asks for are read. */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { posix, relative, resolve } from "node:path";
 import { ifAccessible } from "../../lib/engine/errors";
 import { isStray } from "../../lib/engine/strayFiles";
-import { decodeText } from "../../lib/text/decodeText";
+import { EncodingError, readText } from "../../lib/text/readText";
 import type { ComposeModel, Service } from "../compose/model";
 import { listInstructions } from "./dockerfile";
 
@@ -28,6 +28,16 @@ export class Unreadable extends Error {
     reason: string,
   ) {
     super(reason);
+  }
+}
+
+/** A misread file would seem to have no rules. */
+function readSource(source: string, place: string): string | undefined {
+  try {
+    return ifAccessible(() => readText(source));
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new Unreadable(place, "it has NUL characters, so save it as UTF-8");
   }
 }
 
@@ -87,7 +97,7 @@ export class ProxyFiles {
     if (this.bytesRead > READ_LIMITS.kilobytes * 1024) {
       throw new Unreadable(place, `it is larger than ${READ_LIMITS.kilobytes} kB`);
     }
-    const text = stats?.isFile() ? ifAccessible(() => decodeText(readFileSync(source!))) : content;
+    const text = stats?.isFile() ? readSource(source!, place) : content;
     if (text === undefined) throw new Unreadable(place, "this is no readable file of the project");
     this.pathsRead.add(path);
     return { path, place, text };

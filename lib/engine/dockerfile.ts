@@ -1,5 +1,5 @@
 /** Reads Dockerfiles. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import {
   DockerfileParser,
   ModifiableInstruction,
@@ -7,7 +7,7 @@ import {
   PropertyInstruction,
   type Instruction as SyntaxNode,
 } from "dockerfile-ast";
-import { decodeText } from "../text/decodeText";
+import { readDockerText } from "../text/readText";
 
 export interface Instruction {
   /** The number of its first line. */
@@ -42,7 +42,7 @@ export interface Dockerfile {
 
 /** The text of a Dockerfile; empty if it is missing. */
 export const readDockerfile = (path: string): string =>
-  existsSync(path) ? decodeText(readFileSync(path)) : "";
+  existsSync(path) ? readDockerText(path) : "";
 
 /** By text. Many checks ask about the same Dockerfile, and the parser is slow. */
 const parsed = new Map<string, Dockerfile>();

@@ -1,8 +1,8 @@
 /** Finds the files that Docker excludes from a build. Docker applies the patterns itself; this is only for checks. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import dockerignore from "@balena/dockerignore";
-import { decodeText } from "../text/decodeText";
+import { readDockerText } from "../text/readText";
 
 export interface BuildFiles {
   /** The build context, relative to the working directory. */
@@ -25,7 +25,7 @@ export interface Ignored {
 /** @throws with the file and the invalid pattern */
 export function readIgnored(files: BuildFiles): Ignored {
   const file = findIgnoreFile(files);
-  const text = existsSync(file) ? decodeText(readFileSync(file)) : "";
+  const text = existsSync(file) ? readDockerText(file) : "";
   const patterns = text
     // The library would treat these characters as regular expression syntax.
     .replace(/[+(){}|]/g, "\\$&")

@@ -1,42 +1,61 @@
-import { mkdirSync, rmSync, statSync } from "node:fs";
+import { randomInt, randomUUID } from "node:crypto";
+import { mkdirSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { ignoreCodes } from "./errors";
+import { isProcessRunning } from "./isProcessRunning";
 
-/** An older lock is from a process that was killed. */
-const STALE_AFTER_MS = 10_000;
-const RETRY_AFTER_MS = 20;
+/** A process in another container looks dead, so each owner gets this long. */
+const DEAD_AFTER_MS = 10_000;
+/** After this time, another process may have got the id of a killed owner. */
+const STALE_AFTER_MS = 300_000;
+const RETRY_WITHIN_MS = 40;
 
 /**
  * Changes files that other processes may change at the same moment. Only for work that takes about a second or less.
  *
+ * Each process puts a claim with a unique name into the lock, and owns the lock if there is no other. It removes claims only
+ * by their names, so it can never remove that of a successor.
+ *
  * @param lock the path of a folder that exists while the work runs
  */
 export function withLock<T>(lock: string, work: () => T): T {
-  while (!tryToLock(lock)) sleep(RETRY_AFTER_MS);
+  const claim = join(lock, `${process.pid}-${randomUUID()}`);
+  while (!tryToLock(lock, claim)) sleep(randomInt(RETRY_WITHIN_MS));
   try {
     return work();
   } finally {
-    rmSync(lock, { recursive: true, force: true });
+    removeClaim(claim);
+    try {
+      rmdirSync(lock);
+    } catch (error) {
+      ignoreCodes("ENOTEMPTY", "ENOENT")(error);
+    }
   }
 }
 
-function tryToLock(lock: string): boolean {
-  const lockedAt = statSync(lock, { throwIfNoEntry: false })?.mtimeMs;
-  if (lockedAt === undefined) return tryToCreate(lock, "EEXIST");
-  // The clock may have been set back in the meantime.
-  const isStale = Math.abs(Date.now() - lockedAt) > STALE_AFTER_MS;
-  // Only one of the waiting processes can create this subfolder, which also renews the time of the lock.
-  return isStale && tryToCreate(join(lock, String(lockedAt)), "EEXIST", "ENOENT");
-}
-
-/** @param codes the errors which mean that another process was faster */
-function tryToCreate(folder: string, ...codes: string[]): boolean {
+function tryToLock(lock: string, claim: string): boolean {
   try {
-    mkdirSync(folder);
-    return true;
+    mkdirSync(claim, { recursive: true });
   } catch (error) {
-    return ignoreCodes(...codes)(error) ?? false;
+    // The previous owner has just removed the empty lock.
+    return ignoreCodes("ENOENT")(error) ?? false;
   }
+  const others = readdirSync(lock).filter((name) => join(lock, name) !== claim);
+  if (others.length === 0) return true;
+  removeClaim(claim);
+  for (const name of others) {
+    if (isAbandoned(lock, name)) removeClaim(join(lock, name));
+  }
+  return false;
 }
+
+function isAbandoned(lock: string, name: string): boolean {
+  const claimedAt = statSync(join(lock, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+  // The clock may have been set back in the meantime.
+  const ageMs = Math.abs(Date.now() - claimedAt);
+  return ageMs > (isProcessRunning(parseInt(name)) ? STALE_AFTER_MS : DEAD_AFTER_MS);
+}
+
+const removeClaim = (claim: string) => rmSync(claim, { recursive: true, force: true });
 
 const sleep = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);

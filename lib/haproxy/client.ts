@@ -1,5 +1,5 @@
 /** Sends requests to the configurator in `ha`, for the provider and the tools. */
-import type { ControlReply, ControlRequest, RefusalCode, RollRequest } from "./protocol/control";
+import type { ControlReply, ControlRequest, RefusalCode } from "./protocol/control";
 import type { WatchReply } from "./protocol/watch";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
@@ -8,7 +8,6 @@ const COMMAND = ["configurator", "call"];
 const USER = "haproxy";
 /** Where images/ha/src/pushed.ts stores the balancer's last update. All versions keep the file at this path. */
 export const PUSHED_FILE = "/var/lib/configurator/declaration.json";
-const PRINT_DRAIN_TIMEOUT = `require('${PUSHED_FILE}').drainTimeout`;
 
 /** The result of a request to the configurator. */
 export type ControlOutcome =
@@ -39,25 +38,17 @@ export async function callConfigurator(
   let outcome: ControlOutcome | undefined;
   const onReply = (reply: ControlReply) => {
     if ("progress" in reply) onProgress?.(reply.progress, reply.waitingFor);
-    else if ("error" in reply) outcome = { refused: reply.error, code: readRefusalCode(reply) };
+    else if ("error" in reply) outcome = { refused: reply.error, code: reply.code };
     else outcome = reply;
   };
   try {
-    const sent = request.do === "roll" ? await adjustDeadline(balancer, request, signal) : request;
-    const reason = await call(balancer, sent, onReply, signal);
+    const reason = await call(balancer, request, onReply, signal);
     return outcome ?? { unavailable: reason };
   } catch (error) {
     signal?.throwIfAborted();
     const { State } = await connectDocker().getContainer(balancer).inspect();
     return { unavailable: `${(error as Error).message} (the container is ${State.Status})` };
   }
-}
-
-/** An older balancer sends no code, so its text has to do. */
-function readRefusalCode({ code, error }: Extract<ControlReply, { error: string }>) {
-  if (code) return code;
-  const nodeFailure = /^not serving at the deadline: (?!ha )| stopped passing the health check$/;
-  return nodeFailure.test(error) ? "node-failed" : undefined;
 }
 
 /**
@@ -72,27 +63,6 @@ export const watchConfigurator = (
   onReply: (reply: WatchReply) => void,
   signal: AbortSignal,
 ): Promise<string> => call(balancer, { do: "watch" }, onReply, signal);
-
-/**
- * An older balancer ignores `readyMs`, and gives new nodes the deadline minus its current `drainTimeout` to start. In
- * the first step of an update, it still has the previous value, so the deadline is corrected by the difference.
- */
-async function adjustDeadline(
-  balancer: string,
-  request: RollRequest,
-  signal?: AbortSignal,
-): Promise<RollRequest> {
-  const { arrived, deadlineMs, drainTimeout } = request;
-  if (drainTimeout === undefined || arrived.length === 0) return request;
-  const outcome = await callConfigurator(balancer, { do: "cluster" }, { signal });
-  if ("done" in outcome && outcome.knowsReadyMs) return request;
-  const command = ["node", "-p", PRINT_DRAIN_TIMEOUT];
-  const container = connectDocker().getContainer(balancer);
-  const { exitCode, stdout } = await runInContainer(container, command, { user: USER, signal });
-  // Before the first push there is no file, and nothing to wait for.
-  const current = exitCode === 0 ? Number(stdout) : drainTimeout;
-  return { ...request, deadlineMs: deadlineMs + 1000 * (current - drainTimeout) };
-}
 
 /** The balancer also treats U+2028 and U+2029 as line ends, and JSON does not escape them. */
 const escapeLineSeparators = (json: string) =>

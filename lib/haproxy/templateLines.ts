@@ -1,8 +1,8 @@
 /** Joins haproxy.cfg.hbs and its partials into the one text that the balancer receives. */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { ifAccessible } from "../engine/errors";
-import { decodeText } from "../text/decodeText";
+import { readText } from "../text/readText";
 
 /** The template, as messages name it. */
 export const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
@@ -46,7 +46,7 @@ function findPartial(root: string, name: string): string | undefined {
  */
 function readFile(root: string, file: string, parents: string[] = []): Line[] {
   if (parents.includes(file)) throw new Error(`${file} includes itself`);
-  const lines = decodeText(readFileSync(join(root, file)))
+  const lines = readText(join(root, file))
     .replace(COMMENT, escapePartials)
     .replace(/\r?\n$/, "")
     .split(/\r?\n/);

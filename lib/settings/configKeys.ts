@@ -28,31 +28,12 @@ export function listExplicitKeys(
   return new Set(passed.filter((key) => stored.includes(prefix + key) || stored.includes(key)));
 }
 
-/** Keys of earlier releases, with their replacements. Setting one has no effect, and causes only a warning. */
-const REMOVED: Record<string, string> = {
-  balancers: "with orchestrator swarm, every engine has a balancer (docs/swarm.md)",
-  secondStatsPort: "each balancer has its statistics page at statsPort",
-  secondAdminPort: "the admin CLI is at adminPort",
-};
-
 /**
  * Compares the keys that a stack sets with those that exist. Pulumi accepts every key, so a misspelt one would have no
  * effect and no error.
  */
-export function checkKeys(set: string[], known: string[]) {
-  const unknown = set.filter((key) => !known.includes(key));
-  const isRemoved = (key: string) => Object.hasOwn(REMOVED, key);
-  return {
-    warnings: unknown
-      .filter(isRemoved)
-      .map(
-        (key) =>
-          `${key}: this key no longer has an effect: ${REMOVED[key]}; ` +
-          `to remove it: npx pulumi config rm ${key}`,
-      ),
-    problems: unknown.filter((key) => !isRemoved(key)).map((key) => formatUnknownKey(key, known)),
-  };
-}
+export const checkKeys = (set: string[], known: string[]): string[] =>
+  set.filter((key) => !known.includes(key)).map((key) => formatUnknownKey(key, known));
 
 /** The keys that accept a nested path, such as `routes.api`. */
 const NESTED_KEYS: string[] = ["routes", ...PER_SERVICE_KEYS];

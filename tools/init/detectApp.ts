@@ -1,11 +1,11 @@
 /** Finds the application for which `init` writes a project. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { refuseUnreadProject } from "../../hosting/checks/otherProjects";
 import { findFileName } from "../../hosting/compose/read";
+import { readDockerfile } from "../../lib/engine/dockerfile";
 import { ignoreNoEngine } from "../../lib/engine/errors";
 import { isStray } from "../../lib/engine/strayFiles";
-import { decodeText } from "../../lib/text/decodeText";
 import { PROGRAM, promptUser } from "../cli/command";
 import { parseIntOption } from "../cli/parseIntOption";
 import { UsageError } from "../cli/usageError";
@@ -53,7 +53,7 @@ export async function detectApp(
     const warning = `warning: only the Dockerfile is deployed, and not ${unread.join(", ")}. To deploy a compose file instead, set app to its path.`;
     console.log(wrapForTerminal(warning));
   }
-  const [exposed, ...others] = listExposed(decodeText(readFileSync(dockerfile)));
+  const [exposed, ...others] = listExposed(readDockerfile(dockerfile));
   const onlyExposed = others.length === 0 ? exposed : undefined;
   return { app: folder, appPort: givenPort ?? onlyExposed ?? (await askPort()) };
 }

@@ -1,8 +1,8 @@
 /** The lines that the ignore files of a project need. */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { decodeText } from "../../lib/text/decodeText";
+import { readText } from "../../lib/text/readText";
 import { PROJECT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
@@ -37,11 +37,12 @@ export interface CompletedIgnoreFile {
  * @returns undefined if the file can stay as it is
  */
 export function completeIgnored(
-  before: Buffer,
+  file: string,
   lines: readonly string[],
 ): CompletedIgnoreFile | undefined {
+  const before = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const isUtf16 = before.includes(0);
-  const text = decodeText(before);
+  const text = before.length > 0 ? readText(file) : "";
   const normalize = (line: string) => line.trim().replace(/^\/|\/$/g, "");
   const existing = text.split("\n").map(normalize);
   const added = lines.filter((line) => !existing.includes(normalize(line)));
@@ -54,6 +55,10 @@ export function completeIgnored(
     added,
   };
 }
+
+/** The ignore files of the builds. They have to be converted before anything else can read them. */
+export const listDockerIgnoreFiles = (app: Sources): Set<string> =>
+  new Set(listContexts(app).map(findIgnoreFile));
 
 /**
  * The required lines, by ignore file. Docker reads its ignore file in the build context, which can be above the

@@ -82,23 +82,13 @@ export interface SiteInventory {
   relays: LabContainer[];
 }
 
-/**
- * The site that Pulumi's state records, if it exists on this engine.
- *
- * @throws Error with the command that helps, if an older version deployed the site without an id
- */
+/** The site that Pulumi's state records, if it exists on this engine. */
 export async function inspectLab(
   stack: string,
   state: HostingState,
 ): Promise<SiteInventory | undefined> {
   const { labId: id, services: recorded } = state;
-  if (state.network === undefined) return undefined;
-  if (id === undefined) {
-    const hint = `npx pulumi up --stack ${stack}`;
-    throw new Error(
-      `an older version of this program deployed the site of stack ${stack}; take it over with: ${hint}`,
-    );
-  }
+  if (state.network === undefined || id === undefined) return undefined;
   const docker = connectDocker();
   const [[network], containers] = await Promise.all([
     docker.listNetworks({ filters: { id: [state.network] } }),

@@ -19,7 +19,7 @@ const MAX_STATE_AGE_MS = 60_000;
 /** Against an older state, a release that has just been completed would look like half a release. */
 const FRESH_STATE_MS = 2000;
 
-/** @throws SiteNotRunning; Error with the command that helps, if an older version deployed the site without an id */
+/** @throws SiteNotRunning */
 export async function findLab(stack: Stack): Promise<SiteInventory> {
   const { name } = stack;
   if (stack.hasRecentState(MAX_STATE_AGE_MS)) {

@@ -1,9 +1,10 @@
 /** Detects whether another Pulumi command is working on a stack, or has only left its lock. */
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ifAccessible } from "../../lib/engine/errors";
+import { isProcessRunning } from "../../lib/engine/isProcessRunning";
 import {
   hasLock,
   listEmptyLocks,
@@ -26,7 +27,7 @@ function listHolders(stack: string): LockHolder[] {
 
 /** Like {@link isLocked}, but false for the lock of an update that was killed. */
 export const isUpdating = (stack: string): boolean =>
-  listHolders(stack).some(({ pid }) => isRunning(pid));
+  listHolders(stack).some(({ pid }) => isProcessRunning(pid));
 
 /** Whether only processes that are known to be dead have locked the stack. */
 export function wasInterrupted(stack: string): boolean {
@@ -37,7 +38,7 @@ export function wasInterrupted(stack: string): boolean {
 
 /** Nothing is known about a process on another host. */
 export const isDead = (holder: LockHolder): boolean =>
-  holder.hostname === hostname() && !isRunning(holder.pid);
+  holder.hostname === hostname() && !isProcessRunning(holder.pid);
 
 /** A lock that Pulumi is writing is empty only for an instant. */
 const EMPTY_LOCK_MS = 10_000;
@@ -55,16 +56,6 @@ export async function waitForEmptyLocks(): Promise<void> {
 }
 
 const findEmptyLocks = () => ifAccessible(() => listEmptyLocks(join(project, STATE))) ?? [];
-
-function isRunning(pid: number): boolean {
-  try {
-    // A killed process stays a zombie until its parent reaps it, which can take long in a container.
-    const status = ifAccessible(() => readFileSync(`/proc/${pid}/status`, "utf8")) ?? "";
-    return !/^State:\s+Z/m.test(status) && process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "ESRCH";
-  }
-}
 
 export const isLockError = ({ message }: Error): boolean =>
   /currently (locked|in progress)/.test(message);

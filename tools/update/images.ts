@@ -20,7 +20,7 @@ import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limite
 import { isLocked, isLockError } from "../stack/lock";
 import type { Stack } from "../stack/stack";
 import { createStepReporter, isWarningLine } from "../stack/events";
-import { removeOldRefusal, removeUntagged } from "./engineImages";
+import { removeUntagged } from "./engineImages";
 import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";
@@ -147,7 +147,6 @@ export class ImageUpdate {
     }
     const id = await readLocalImageId(image);
     if (!id) return;
-    await removeOldRefusal(image, id, Object.values(this.prebuilt));
     const node = this.listWatchedNodes().find((candidate) => candidate.image === image);
     if (!node) return;
     if (id !== node.released && id === (await this.readMark("refused", image))) {

@@ -1,4 +1,4 @@
-/** The operations that the request `roll` stands for. Its fields are fixed, because all releases send or accept them. */
+/** The operations that the request `roll` stands for. Its fields are fixed, because the balancers of all releases accept them. */
 import type { RollRequest } from "../../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../../lib/haproxy/protocol/declaration";
 
@@ -31,25 +31,10 @@ export interface Drain {
   watched: string[];
 }
 
-/** The operations in their order. Only older programs ask for two in one request. */
-export function listOperations(request: RollRequest): Operation[] {
-  const { arrived, compareSeconds, isRestart, leaving } = request;
-  const operations: Operation[] = [];
-  if (arrived.length > 0 && compareSeconds !== undefined) {
-    const replaces = request.replaces ?? leaving;
-    operations.push({
-      kind: "canary",
-      nodes: arrived,
-      replaces,
-      seconds: compareSeconds,
-      isRestart,
-    });
-  } else if (arrived.length > 0) {
-    operations.push({ kind: "admit", nodes: arrived });
-  }
-  if (leaving.length > 0) {
-    const successors = request.successors ?? arrived.map(({ name }) => name);
-    operations.push({ kind: "drain", leaving, successors, watched: request.watched ?? [] });
-  }
-  return operations;
+export function parseOperation(request: RollRequest): Operation {
+  const { arrived: nodes, compareSeconds: seconds, isRestart, leaving } = request;
+  const { replaces = [], successors = [], watched = [] } = request;
+  if (nodes.length === 0) return { kind: "drain", leaving, successors, watched };
+  if (seconds === undefined) return { kind: "admit", nodes };
+  return { kind: "canary", nodes, replaces, seconds, isRestart };
 }

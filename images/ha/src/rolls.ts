@@ -15,7 +15,7 @@ import { backendOf, readWorker } from "./haproxyProcess";
 import { countErrors, type Tally } from "./judgeCanary";
 import type { LastUpdate } from "./lastUpdate";
 import { waitForIdleConnections } from "./oldWorkers";
-import { listOperations, type Admit, type Canary, type Drain, type Operation } from "./operations";
+import { parseOperation, type Admit, type Canary, type Drain } from "./operations";
 import { writePushed, type Pushed } from "./pushed";
 import {
   reportDrains,
@@ -86,7 +86,6 @@ export class Rolls {
     return result;
   }
 
-  /** Runs the operations of the request, until a canary check fails. */
   async run(
     request: RollRequest,
     previous: Pushed,
@@ -95,29 +94,16 @@ export class Rolls {
     const { arrived, leaving, deadlineMs, health } = request;
     const names = namesOf(arrived);
     const node = [...names, ...leaving][0] ?? "";
-    // Visitors do not reach this service yet.
-    if (!hasBackend(previous.settings, node)) return NOTHING;
+    // The request names no node, or visitors do not reach their service yet.
+    if (!node || !hasBackend(previous.settings, node)) return NOTHING;
     const { drainTimeout = previous.drainTimeout, stopAfter = previous.stopAfter } = request;
     const others = previous.nodes.filter(({ name }) => !names.includes(name));
     const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
-    const readyMs = request.readyMs ?? deadlineMs - previous.drainTimeout * 1000;
-    const deadline = Date.now() + readyMs;
+    const deadline = Date.now() + request.readyMs;
     const patientUntil = Date.now() + (request.patienceMs ?? Infinity);
     const wait = { ...options, deadline, patientUntil };
     const roll = { node, pushed, health, deadlineMs, wait };
-
-    const total: CanaryResult = { notes: [], warnings: [] };
-    for (const operation of listOperations(request)) {
-      const { healthyAt, notes, warnings, worse } = await this.runOperation(operation, roll);
-      if (healthyAt) total.healthyAt = healthyAt;
-      total.notes.push(...notes);
-      total.warnings.push(...warnings);
-      if (worse) return { ...total, worse };
-    }
-    return total;
-  }
-
-  private runOperation(operation: Operation, roll: Roll): Promise<CanaryResult> {
+    const operation = parseOperation(request);
     switch (operation.kind) {
       case "admit":
         return this.admit(operation, roll);

@@ -46,8 +46,7 @@ export interface ApplyEvent {
   ms: number;
   /** The cause, in the words of the log. */
   reason: string;
-  /** Absent in the events of older balancers. */
-  cause?: ApplyCause;
+  cause: ApplyCause;
   /** The added and removed servers, such as `+s3 -s1`. */
   change: string;
   diff: string[];

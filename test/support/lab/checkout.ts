@@ -130,7 +130,7 @@ export class LabCheckout {
    * @param args the arguments of `pulumi config set`
    */
   async configureSecret(...args: string[]): Promise<void> {
-    await this.execute("exec npm run --silent passphrase 2>&1");
+    await this.execute("exec tools/pulumi/bin/scaling-lab passphrase 2>&1");
     await this.succeed("config", "set", ...args, "--secret", "--stack", this.stack);
   }
 
@@ -153,7 +153,7 @@ export class LabCheckout {
 
   /** Runs a Pulumi command in the copy, as `npx pulumi` does. */
   pulumi(...args: string[]): Promise<Outcome> {
-    return this.execute('exec tools/pulumi/pulumi "$@" --non-interactive 2>&1', args);
+    return this.execute('exec tools/pulumi/bin/pulumi "$@" --non-interactive 2>&1', args);
   }
 
   /** Runs shell commands in the copy, where `pulumi` is the CLI itself, without the launcher. */
@@ -161,10 +161,10 @@ export class LabCheckout {
     return this.execute(`PATH="$1"; (set -e; ${script}) 2>&1`, [pathWithCli()]);
   }
 
-  /** Runs a command of the copy with `npm run`, for the copy's stack. */
+  /** Runs a command of the copy as `npx scaling-lab` does, for the copy's stack. */
   run(command: string, ...args: string[]): Promise<Outcome> {
-    const script = 'exec npm run --silent "$@" 2>&1';
-    return this.execute(script, [command, "--", ...args, "--stack", this.stack]);
+    const script = 'exec tools/pulumi/bin/scaling-lab "$@" 2>&1';
+    return this.execute(script, [command, ...args, "--stack", this.stack]);
   }
 
   /** The environment for a command in the copy, which selects the lab's engine. */
@@ -199,7 +199,7 @@ export class LabCheckout {
   /** Starts `pulumi up` in its own process group, as a terminal does. */
   startUpdate(output: "ignore" | "pipe" = "ignore", flags: string[] = []): ChildProcess {
     const args = ["up", "--yes", "--skip-preview", "--non-interactive", "--stack", this.stack];
-    return spawn(join(this.folder, "tools/pulumi/pulumi"), [...args, ...flags], {
+    return spawn(join(this.folder, "tools/pulumi/bin/pulumi"), [...args, ...flags], {
       cwd: this.folder,
       env: this.buildEnv(),
       detached: true,

@@ -25,7 +25,6 @@ const SKIPPED = [
   "mkdir infra",
   // The lab has no compose file.
   "npx pulumi config set appProject",
-  "npx dynamic-scaling-lab",
   "npx scaling-lab init",
 ];
 

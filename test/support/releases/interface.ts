@@ -1,6 +1,6 @@
 /**
- * Compares what users rely on with the recorded list in test/interface.txt. The list only grows: an entry that is
- * missing or different fails. To record new entries, run the test with RECORD=1.
+ * Compares what users rely on with the recorded list in test/interface.txt. An entry that is missing or different
+ * fails, so removing one is a decision, which needs a step in the changelog. To record new entries, run the test with RECORD=1.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 

@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { STACK_LABEL } from "../../../lib/engine/labels";
@@ -72,10 +72,23 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
     symlinkSync(join(lab.folder, name), join(folder, name));
   }
   if (NEED_CURRENT_LAUNCHER.includes(version)) {
-    const launcher = join(lab.folder, "tools/pulumi/pulumi");
-    writeFileSync(join(folder, "tools/pulumi/pulumi"), `#!/bin/sh\nexec "${launcher}" "$@"\n`);
+    const launcher = `exec "${join(lab.folder, "tools/pulumi/bin/pulumi")}" "$@"`;
+    writeScript(join(folder, "tools/pulumi/pulumi"), launcher);
   }
+  if (version === RELEASES[0]) addCommands(folder);
   return released;
+}
+
+function writeScript(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+}
+
+/** The first release has only npm scripts, and its launcher has another path. */
+function addCommands(folder: string): void {
+  const bin = join(folder, "tools/pulumi/bin");
+  writeScript(join(bin, "pulumi"), 'exec tools/pulumi/pulumi "$@"');
+  writeScript(join(bin, "scaling-lab"), 'name=$1; shift; exec npm run --silent "$name" -- "$@"');
 }
 
 /** Writes the files of a release into a folder, without its empty state folder. */

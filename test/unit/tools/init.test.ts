@@ -227,30 +227,38 @@ describe("in a folder below the application", () => {
   });
 });
 
+function complete(content: Buffer, lines: string[]) {
+  const folder = mkdtempSync(join(tmpdir(), "ignored-"));
+  try {
+    writeFileSync(join(folder, ".gitignore"), content);
+    return completeIgnored(join(folder, ".gitignore"), lines);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
 test.each([
   ["", "a\nb\n"],
   ["# mine\nc", "# mine\nc\na\nb\n"],
   ["/a/\n", "/a/\nb\n"],
   ["a/\r\nb\r\n", undefined],
 ])("an ignore file %j gets only the lines that it lacks", (before, after) => {
-  const completed = completeIgnored(Buffer.from(before), ["a", "b"]);
+  const completed = complete(Buffer.from(before), ["a", "b"]);
   expect(completed?.content.toString()).toBe(after);
 });
 
 test("an ignore file in UTF-16 becomes UTF-8, which git and Docker read", () => {
   const written = Buffer.from("\ufeffa\r\nMüller\r\n", "utf16le");
-  expect(completeIgnored(written, ["a", "b"])).toEqual({
+  expect(complete(written, ["a", "b"])).toEqual({
     content: Buffer.from("a\r\nMüller\r\nb\n"),
     added: ["b"],
   });
-  expect(completeIgnored(written, ["a"])?.content).toEqual(Buffer.from("a\r\nMüller\r\n"));
+  expect(complete(written, ["a"])?.content).toEqual(Buffer.from("a\r\nMüller\r\n"));
 });
 
 test("an ignore file in another encoding keeps its bytes", () => {
   const written = Buffer.from("Müller\n", "latin1");
-  expect(completeIgnored(written, ["a"])?.content).toEqual(
-    Buffer.concat([written, Buffer.from("a\n")]),
-  );
+  expect(complete(written, ["a"])?.content).toEqual(Buffer.concat([written, Buffer.from("a\n")]));
 });
 
 test.each([

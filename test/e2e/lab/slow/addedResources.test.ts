@@ -76,7 +76,7 @@ scenario("a lab that an earlier release has deployed", (test) => {
     );
     const { output } = await lab.run("start");
     const [, command] = /To delete sidecar instead: npx pulumi (.*)/.exec(output)!;
-    expect(await lab.shell(`tools/pulumi/pulumi ${command} --yes`)).toMatchObject({ code: 0 });
+    expect(await lab.shell(`tools/pulumi/bin/pulumi ${command} --yes`)).toMatchObject({ code: 0 });
 
     await upWithPreview();
     const { cache, child, db, ha } = ids;

@@ -17,10 +17,17 @@ beforeEach(() => {
 });
 afterAll(() => user.remove());
 
+/** The projects are subfolders of the one that has the package. */
+const PLUGINS = `plugins:
+  providers:
+    - { name: lab, path: ../node_modules/dynamic-scaling-lab/plugins/lab }
+    - { name: docker, path: ../node_modules/dynamic-scaling-lab/plugins/docker-auto }
+`;
+
 /** Writes a project into a subfolder. @returns a function that runs commands there */
 function createProject(name: string, files: Record<string, string>) {
   const allFiles = {
-    "Pulumi.yaml": `name: ${name}\nruntime: nodejs\n`,
+    "Pulumi.yaml": `name: ${name}\nruntime: nodejs\n${PLUGINS}`,
     "package.json": '{ "devDependencies": { "typescript": "5.9.3" } }',
     ...files,
   };

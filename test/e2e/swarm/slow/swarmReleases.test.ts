@@ -187,7 +187,7 @@ describe("with two nodes,", () => {
   });
 
   test("a typo that 0.4.0 has deployed is fixed together with a new version, with one worker", async () => {
-    // With the secret `_other`, a downgrade needs a new site; see docs/upgrading.md.
+    // That release needs a site of its own.
     await swarm.lab.succeed("destroy", "--yes", "--skip-preview");
     const released = asReleased(swarm.lab, "12d61bff");
     await released.up();

@@ -134,10 +134,6 @@ scenario("new images are deployed as soon as nothing holds them back", (test) =>
     expect(touched).toEqual([]);
     expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
 
-    // Released versions leave this tag after such an error.
-    docker("pull", "--quiet", nameOf("shop:web"));
-    docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
-    docker("tag", previous!, nameOf("shop:web"));
     docker("stop", `${PROJECT}-worker-1`);
     push("worker", "worker2");
     let output = "";
@@ -148,7 +144,6 @@ scenario("new images are deployed as soon as nothing holds them back", (test) =>
     expect(output).toContain("worker is stopped");
     expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
     expect(await read()).toBe("web2");
-    expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
     // The previous image is kept for a rollback.
     expect(await readLocalImageId(previous!)).toBe(previous);
     // The worker does not count as a job that has finished.

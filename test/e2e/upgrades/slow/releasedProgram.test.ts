@@ -27,6 +27,7 @@ let port: number;
 let before: string[];
 
 const adapt = (text: string) => text.replaceAll("shop", NAME).replace("8080", String(port));
+const readProjectFile = () => filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
 const visit = async () =>
   Number((await (await fetch(`http://127.0.0.1:${port}/`)).text()).slice(6));
 
@@ -80,18 +81,20 @@ afterAll(async () => {
 });
 
 scenario("the released program keeps its database through each upgrade step", (test) => {
-  test.step("this version takes over the stack with `npx pulumi`, without a change to the project's files", async () => {
+  test.step("this version takes over the stack with `npx pulumi`, after the changelog's step", async () => {
     expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
     await user.run(`npm install "${user.pack()}"`);
+    await expect(user.run("npx pulumi preview")).rejects.toThrow(/pulumi-resource-lab|TS2322/);
+    const plugins = /^plugins:[^]*/m.exec(readProjectFile())![0];
+    user.write({
+      "Pulumi.yaml": user.read("Pulumi.yaml") + plugins,
+      "index.ts": user.read("index.ts").replace(": number", ""),
+    });
     await expectKept("npx pulumi", `${NAME}-ha`);
   });
 
   test.step("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
-    const file = filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
-    user.write({
-      "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
-      "index.ts": user.read("index.ts").replace(": number", ""),
-    });
+    user.write({ "Pulumi.yaml": readProjectFile().replace("file://.", "file://./.pulumi-state") });
     user.env = { PATH: pathWithCli(), PULUMI_CONFIG_PASSPHRASE_FILE: ".pulumi-state/passphrase" };
     await user.run("pulumi stack select dev");
     await expectKept("pulumi");

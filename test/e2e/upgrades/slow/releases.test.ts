@@ -10,20 +10,12 @@ import { MANUAL_NODE_LABEL } from "../../../../lib/engine/labels";
 import { FIXTURE_BASE } from "../../../support/engine/buildCache";
 import { LabCheckout, engine } from "../../../support/lab/checkout";
 import type { LoadOptions } from "../../../support/traffic/load";
-import {
-  eventually,
-  get,
-  listRespondingNodes,
-  names,
-  portOf,
-  visit,
-} from "../../../support/lab/observe";
+import { eventually, get, names, portOf, visit } from "../../../support/lab/observe";
 import { Pebble } from "../../../support/engine/pebble";
 import {
   findOldestRelease,
   asReleased,
   expectNoLossUnlessBalancerReplaced,
-  RELEASES,
   rememberContainers,
 } from "../../../support/releases/release";
 import { Shop } from "../../../support/shop/shop";
@@ -48,21 +40,6 @@ test("repair and clean work on a lab of the oldest release without an up before 
     expect(await lab.leftovers()).toEqual([]);
     const filters = { label: [MANUAL_NODE_LABEL], name: [`${lab.stack}-`] };
     expect(await engine.listContainers({ all: true, filters })).toEqual([]);
-  } finally {
-    await lab.remove();
-  }
-});
-
-test("a downgrade to the latest release and another upgrade both work", async () => {
-  const lab = await LabCheckout.create("e2e-release-lab");
-  try {
-    const released = asReleased(lab, RELEASES.at(-1)!);
-    await released.up();
-    await takeOver(lab);
-    for (const next of [released, lab]) {
-      await expectNoLossUnlessBalancerReplaced(lab, () => next.up());
-      expect(await listRespondingNodes(lab, 2)).toEqual(names(2));
-    }
   } finally {
     await lab.remove();
   }

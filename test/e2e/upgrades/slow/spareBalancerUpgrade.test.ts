@@ -55,15 +55,6 @@ scenario("a lab of 0.6.0 with an edited index.ts", (test) => {
     expect(await configOnDisk(lab)).toMatch(/connect default linger[^]*# From index.ts/);
     expect(await previewEdit(lab)).toMatchObject({ summary: [] });
   });
-
-  test.step("a downgrade keeps the nodes, and so does a second upgrade", async () => {
-    const nodes = await readNodeIds();
-    await released.up();
-    expect(await configOnDisk(lab)).toContain("connect linger");
-    await released.succeed("preview", "--expect-no-changes", "--stack", STACK);
-    await lab.up();
-    expect(await readNodeIds()).toEqual(nodes);
-  });
 });
 
 test("with `wait`, a Docker health check that asks Serf through a script upgrades, but a broken one is refused", async () => {

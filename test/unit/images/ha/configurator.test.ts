@@ -75,13 +75,14 @@ const roll = (
   onProgress: (line: string) => void = () => undefined,
 ) => {
   const request = { do: "roll", arrived, leaving, health: settings.health, ...options } as const;
-  return configurator.roll({ ...request, deadlineMs: 65_000 }, onProgress);
+  return configurator.roll({ readyMs: 60_000, ...request, deadlineMs: 65_000 }, onProgress);
 };
 
 test("during an update, the clients of each node go to one that has the new version", async () => {
-  const successorsAfter = async (...step: Parameters<typeof roll>) => {
+  const successorsAfter = async (arrived: typeof nodes, leaving: string[]) => {
     haproxy.commands.length = 0;
-    await roll(...step);
+    await roll(arrived, []);
+    await roll([], leaving, { successors: arrived.map(({ name }) => name) });
     return haproxy.commands.filter((command) => /^add map virt@successors .*\/0 /.test(command));
   };
   const [s1, s2] = nodes;
@@ -219,7 +220,9 @@ describe("the canary check", () => {
 
   test("an older program, which sends the whole step in one request, gets the same check", async () => {
     visit(15);
-    expect(await roll([spare], ["s1"], { compareSeconds: 2 })).toHaveProperty("worse");
+    expect(await roll([spare], [], { compareSeconds: 2, replaces: ["s1"] })).toHaveProperty(
+      "worse",
+    );
     expect(await listDeclared()).toEqual(["s1", "s2"]);
   });
 

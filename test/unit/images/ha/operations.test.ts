@@ -1,4 +1,4 @@
-import { listOperations, type Operation } from "../../../../images/ha/src/operations";
+import { parseOperation, type Operation } from "../../../../images/ha/src/operations";
 import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
 import { toNode } from "../../../support/mocks/fakeSite";
 
@@ -9,29 +9,21 @@ const EMPTY: RollRequest = {
   leaving: [],
   health: { path: "/", status: "200" },
   deadlineMs: 65_000,
+  readyMs: 60_000,
 };
 
-test.each<[string, Partial<RollRequest>, Operation[]]>([
-  ["no nodes", {}, []],
-  ["arrived nodes", { arrived: nodes }, [{ kind: "admit", nodes }]],
+test.each<[string, Partial<RollRequest>, Operation]>([
+  ["arrived nodes", { arrived: nodes }, { kind: "admit", nodes }],
   [
     "a new version without a comparison",
     { arrived: nodes, replaces: ["s1"], compareSeconds: 0 },
-    [{ kind: "canary", nodes, replaces: ["s1"], seconds: 0 }],
+    { kind: "canary", nodes, replaces: ["s1"], seconds: 0 },
   ],
   [
     "leaving nodes",
     { leaving: ["s1"], successors: ["s2"], watched: ["s3"] },
-    [{ kind: "drain", leaving: ["s1"], successors: ["s2"], watched: ["s3"] }],
+    { kind: "drain", leaving: ["s1"], successors: ["s2"], watched: ["s3"] },
   ],
-  [
-    "arrived and leaving nodes, from an older program",
-    { arrived: nodes, leaving: ["s1"], compareSeconds: 7 },
-    [
-      { kind: "canary", nodes, replaces: ["s1"], seconds: 7 },
-      { kind: "drain", leaving: ["s1"], successors: ["spare1"], watched: [] },
-    ],
-  ],
-])("the operations of a request with %s", (_, fields, operations) => {
-  expect(listOperations({ ...EMPTY, ...fields })).toEqual(operations);
+])("the operation of a request with %s", (_, fields, operation) => {
+  expect(parseOperation({ ...EMPTY, ...fields })).toEqual(operation);
 });

@@ -1,4 +1,4 @@
-/** The protocol between this program and the configurator in `ha`. Either side can be the older one. */
+/** The protocol between this program and the configurator in `ha`. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createConnection, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -7,7 +7,6 @@ import { text } from "node:stream/consumers";
 import { callConfigurator } from "../../../../lib/haproxy/client";
 import type { Configurator } from "../../../../images/ha/src/configurator";
 import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
-import { paths } from "../../../../images/ha/src/paths";
 import { serveRequest } from "../../../../images/ha/src/requests";
 
 jest.mock("../../../../lib/engine/connect", () => ({
@@ -15,22 +14,13 @@ jest.mock("../../../../lib/engine/connect", () => ({
 }));
 
 const lines: string[] = [];
-/** `drainTimeout` in the declaration of the balancer; absent before the first push. */
-let currentDrainTimeout: number | undefined;
-const evaluate = (code: string) => {
-  expect(code).toBe(`require('${paths.declaration}').drainTimeout`);
-  return currentDrainTimeout === undefined
-    ? { exitCode: 1, stdout: "" }
-    : { exitCode: 0, stdout: `${currentDrainTimeout}\n` };
-};
 let reply: (request: { do: string }) => string[];
 jest.mock("../../../../lib/engine/exec", () => ({
   runInContainer: (
     _name: string,
-    command: string[],
-    { stdin, onLine }: { stdin?: string; onLine: (line: string) => void },
+    _command: string[],
+    { stdin, onLine }: { stdin: string; onLine: (line: string) => void },
   ) => {
-    if (stdin === undefined) return Promise.resolve(evaluate(command.at(-1)!));
     lines.push(stdin.trimEnd());
     reply(JSON.parse(stdin) as { do: string }).forEach(onLine);
     return Promise.resolve({ stderr: "" });
@@ -98,44 +88,15 @@ describe("a request to a balancer of an older version", () => {
     expect(lines).toEqual([JSON.stringify(note)]);
     const onProgress = jest.fn();
     const health = { path: "/", status: "200" };
-    const roll: RollRequest = { do: "roll", arrived: [], leaving: [], health, deadlineMs: 1 };
-    expect(await callConfigurator("ha", roll, { onProgress })).toEqual({ done: true });
-    expect(onProgress).toHaveBeenCalledWith("waiting for s1 (not checked yet)", ["s1"]);
-  });
-
-  test.each([
-    ["a smaller", 60, 120_000],
-    ["a larger", 1, 61_000],
-    ["the first", undefined, 65_000],
-  ])("with %s drainTimeout, new nodes have the same time to start", async (_, before, deadline) => {
-    currentDrainTimeout = before;
-    const health = { path: "/", status: "200" };
-    const request: Omit<RollRequest, "deadlineMs"> = {
+    const roll: RollRequest = {
       do: "roll",
-      arrived: [{ name: "s1", address: "10.0.0.11", port: 80, hasAgent: false }],
+      arrived: [],
       leaving: [],
       health,
-      drainTimeout: 5,
+      deadlineMs: 1,
+      readyMs: 1,
     };
-    // A minute to start, and 5 s for the open connections.
-    await callConfigurator("ha", { ...request, deadlineMs: 65_000 });
-    // The balancer subtracts its current drainTimeout.
-    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ deadlineMs: deadline });
-  });
-
-  test("a balancer that knows readyMs gets the request unchanged", async () => {
-    currentDrainTimeout = 60;
-    reply = () => ['{"done":true,"knowsReadyMs":true}'];
-    const request: RollRequest = {
-      do: "roll",
-      arrived: [{ name: "s1", address: "10.0.0.11", port: 80, hasAgent: false }],
-      leaving: [],
-      health: { path: "/", status: "200" },
-      drainTimeout: 5,
-      deadlineMs: 65_000,
-      readyMs: 60_000,
-    };
-    await callConfigurator("ha", request);
-    expect(JSON.parse(lines.at(-1)!)).toEqual(request);
+    expect(await callConfigurator("ha", roll, { onProgress })).toEqual({ done: true });
+    expect(onProgress).toHaveBeenCalledWith("waiting for s1 (not checked yet)", ["s1"]);
   });
 });

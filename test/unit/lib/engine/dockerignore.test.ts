@@ -47,8 +47,15 @@ test.each([
 
 test.each([
   ["UTF-8 with a byte order mark", Buffer.from("\ufeff.env\r\nkey\r\n")],
-  ["UTF-16", Buffer.from("\ufeff.env\r\nkey\r\n", "utf16le")],
-  ["UTF-16, other byte order", Buffer.from("\ufeff.env\r\nkey", "utf16le").swap16()],
+  ["Latin-1, with an umlaut in a comment", Buffer.from("# Schlüssel\n.env\nkey\n", "latin1")],
 ])("a file in %s works", (_, content) => {
   expect(listExcluded(content, [".env", "key", "other"])).toEqual([".env", "key"]);
+});
+
+test.each([
+  ["UTF-16", Buffer.from("\ufeff.env\r\n", "utf16le")],
+  ["UTF-16, other byte order", Buffer.from("\ufeff.env", "utf16le").swap16()],
+  ["UTF-16 without a byte order mark", Buffer.from(".env\n", "utf16le")],
+])("a file in %s is refused, because Docker would exclude nothing", (_, content) => {
+  expect(() => listExcluded(content, [".env"])).toThrow(/\.dockerignore: .*save the file as UTF-8/);
 });

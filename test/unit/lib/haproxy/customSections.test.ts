@@ -72,8 +72,14 @@ test.each<[string, string | Buffer]>([
   ["only carriage returns", `frontend\r  ${DENY}\r`],
   ["a byte order mark", `\ufeff# rules\nfrontend\n  ${DENY}`],
   ["UTF-16", Buffer.from(`\ufefffrontend\r\n  ${DENY}\r\n`, "utf16le")],
+  ["Latin-1 in a comment", Buffer.from(`# Büro\nfrontend\n  ${DENY}`, "latin1")],
 ])("a rule in a file with %s goes into the frontend", (_, content) => {
   expect(place(content)).toEqual({ ...NOTHING, frontend: `  ${DENY}` });
+});
+
+test("a file in UTF-16 without a byte order mark is refused by name", () => {
+  const content = Buffer.from(`# Rules\nfrontend\n  ${DENY}`, "utf16le");
+  expect(() => place(content)).toThrow(/haproxyLines: .*: .*save the file as UTF-8/);
 });
 
 test.each(["backend files", "cache pages", "crt-store", "global", "userlist staff"])(

@@ -345,22 +345,6 @@ describe("keys that do not exist", () => {
         'For all keys, read "Settings" in docs/reference.md',
     );
   });
-
-  test("keys of an earlier version get a warning that names the replacement", () => {
-    const warn = jest.spyOn(pulumi.log, "warn").mockResolvedValue();
-    const removed = { balancers: "orchestrator", secondStatsPort: "statsPort" };
-    const others = { ...removed, secondAdminPort: "adminPort" };
-    setKeys({ balancers: 2, secondStatsPort: 1937, secondAdminPort: 9998 });
-    expect(readConfig()).toMatchObject({ nodeCount: 2, statsPort: 1936 });
-    expect(warn.mock.calls.map(([text]) => text)).toEqual(
-      Object.entries(others).map(([key, replacement]): unknown =>
-        expect.stringMatching(
-          new RegExp(`^${key}: .* ${replacement}\\b.* npx pulumi config rm ${key}$`),
-        ),
-      ),
-    );
-    warn.mockRestore();
-  });
 });
 
 test("for a Swarm, the error message lists every invalid key", () => {

@@ -89,7 +89,7 @@ test("an existing state moves, and nothing is lost if the move is killed at any 
     }
     jest.restoreAllMocks();
     // The next command comes late enough not to wait for a lock that was left.
-    const later = Date.now() + 60_000;
+    const later = Date.now() + 3_600_000;
     jest.spyOn(Date, "now").mockReturnValue(later);
     keepState(shop);
     expectKept();

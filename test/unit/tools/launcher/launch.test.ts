@@ -41,12 +41,12 @@ const original = join(__dirname, "../../../..");
 const FILES = [
   "lib/engine/cache.ts",
   "lib/engine/errors.ts",
+  "lib/engine/isProcessRunning.ts",
   "lib/engine/strayFiles.ts",
   "lib/pulumi/internals",
   "lib/settings/exposedState.ts",
   "lib/settings/passphrase.ts",
   "lib/settings/pulumiFiles.ts",
-  "lib/text/decodeText.ts",
   "tools/cli/command.ts",
   "tools/cli/scope.ts",
   "tools/launcher",
@@ -77,7 +77,7 @@ beforeEach(() => {
   // npm creates the same link.
   mkdirSync(join(checkout, "node_modules/.bin"), { recursive: true });
   symlinkSync("../../tools/pulumi/bin/pulumi", join(checkout, "node_modules/.bin/pulumi"));
-  for (const name of ["@swc", "yaml", ".cache"]) {
+  for (const name of ["@exodus", "@swc", "yaml", ".cache"]) {
     symlinkSync(join(original, "node_modules", name), join(checkout, "node_modules", name));
   }
 });
@@ -115,14 +115,17 @@ describe("the value of `config set`", () => {
     ["UTF-8", Buffer.from("pässword'\n")],
     ["UTF-8 with a BOM and Windows line endings", Buffer.from("\uFEFFpässword'\r\n")],
     ["UTF-16, as PowerShell saves it", Buffer.from("\uFEFFpässword'\r\n", "utf16le")],
-    ["UTF-16 without a BOM", Buffer.from("pässword'\r\n", "utf16le")],
     ["big-endian UTF-16", Buffer.from("\uFEFFpässword'", "utf16le").swap16()],
   ])("can come from the input in %s", (_form, input) => {
     expect(set(input, ...SECRET).stdout).toBe(`pässword'|${SECRET.join("|")}`);
   });
 
-  test("is refused in another encoding, with the name of the key", () => {
-    const { status, stdout, stderr } = set(Buffer.from("pässword", "latin1"), ...SECRET);
+  test.each([
+    ["Latin-1", Buffer.from("pässword", "latin1")],
+    ["UTF-16 without a BOM", Buffer.from("password", "utf16le")],
+    ["UTF-16 that breaks off", Buffer.from("\uFEFFpassword", "utf16le").subarray(0, -1)],
+  ])("is refused in %s, with the name of the key", (_form, input) => {
+    const { status, stdout, stderr } = set(input, ...SECRET);
     expect({ status, stdout }).toEqual({ status: 1, stdout: "" });
     expect(stderr).toMatch(/^error: appSecrets\.mail: .*iconv/);
     expect(stderr).not.toContain("ssword");

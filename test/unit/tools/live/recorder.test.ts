@@ -98,7 +98,14 @@ test("after a restart of the balancer, its earlier reports are discarded", () =>
 
 test("events are listed once, the newest first, even if the balancer repeats them", () => {
   const recorder = new Recorder();
-  const apply = { what: "apply", way: "reload", ms: 5, reason: "push", change: "+s2" } as const;
+  const apply = {
+    what: "apply",
+    way: "reload",
+    ms: 5,
+    reason: "push",
+    cause: "push",
+    change: "+s2",
+  } as const;
   const event = { event: { id: "1", at: NOON - 5, ...apply, diff: ["+ server s2"] } };
   recorder.recordReply(event);
   const s1 = node("s1", "serving");

@@ -7,9 +7,8 @@ import {
 } from "../../../../lib/engine/labels";
 import type { LabContainer } from "../../../../lib/status/containers";
 import { toSiteInventory, type SiteInventory } from "../../../../tools/site/inventory";
-import { findLab, requireBalancer } from "../../../../tools/site/lab";
+import { requireBalancer } from "../../../../tools/site/lab";
 import { formatTable } from "../../../../tools/cli/table";
-import { Stack } from "../../../../tools/stack/stack";
 
 /** A container as the engine lists it. */
 const info = (name: string, Labels: Record<string, string>, pinned: string, assigned = "") =>
@@ -67,11 +66,6 @@ test("a lab has the containers with its label", () => {
     ],
     relays: [],
   });
-});
-
-test("for a lab without an id, the error message shows the command that takes it over", async () => {
-  const stack = Object.assign(new Stack("dev"), { readState: async () => ({ network: "1a2b" }) });
-  await expect(findLab(stack)).rejects.toThrow("take it over with: npx pulumi up --stack dev");
 });
 
 const balancer = { containerName: "x-ha", role: "balancer", state: "running" } as LabContainer;

@@ -1,0 +1,23 @@
+/** Reads the files that users save. Bytes that are invalid, such as Latin-1 in a comment, only garble their own characters. */
+import { readFileSync } from "node:fs";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
+
+/** A file whose text would be misread. */
+export class EncodingError extends Error {
+  constructor(file: string) {
+    super(`${file}: got NUL characters, as UTF-16 has them; save the file as UTF-8`);
+  }
+}
+
+function refuseNul(text: string, file: string): string {
+  if (text.includes("\0")) throw new EncodingError(file);
+  return text;
+}
+
+/** A byte order mark decides the encoding, as Windows programs write one. Otherwise it is UTF-8. @throws EncodingError */
+export const readText = (file: string): string =>
+  refuseNul(legacyHookDecode(readFileSync(file)), file);
+
+/** For a file that Docker reads too. Docker skips the byte order mark of UTF-8, and knows no UTF-16. @throws EncodingError */
+export const readDockerText = (file: string): string =>
+  refuseNul(new TextDecoder().decode(readFileSync(file)), file);
