@@ -5,6 +5,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { omit, parseModel, type ComposeModel } from "./model";
 import { formatSet } from "../../lib/settings/hints";
 import { quoteForShell } from "../../lib/text/quoteForShell";
+import { NUL_PROBLEM } from "../../lib/text/readText";
 
 /** The file names that `docker compose` looks for, in order of precedence. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -18,7 +19,10 @@ const OVERRIDE_NAMES = [
 /** The value of `COMPOSE_FILE` in the folder's `.env`, such as `compose.yaml:production.yaml`. */
 function readComposeFileVariable(folder: string): string | undefined {
   const path = join(folder, ".env");
-  const text = existsSync(path) ? readFileSync(path, "utf8") : "";
+  // Python's virtual environment can have this name too.
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined;
+  // Like Compose, skip a byte order mark. A folder with a Dockerfile may have any `.env`, so this refuses nothing.
+  const text = new TextDecoder().decode(readFileSync(path));
   return /^COMPOSE_FILE=["']?([^"'\s]+)/m.exec(text)?.[1];
 }
 
@@ -132,7 +136,11 @@ function runComposeConfig({ folder, file }: ComposeFile, project: string, input?
   if (!hasCompose())
     throw new Error(`Docker Compose is missing; install it with: ${SETUP_COMMAND}`);
   // Compose's error names the line, but not always the file. The warnings before the error are dropped.
-  const error = result.stderr.replace(/^time=.* level=warning .*$/gm, "").trim();
+  const error = result.stderr
+    .replace(/^time=.* level=warning .*$/gm, "")
+    // Compose quotes the line of an env file in UTF-16, which can have a password.
+    .replace(/unexpected character .*\\x00.*/, NUL_PROBLEM)
+    .trim();
   const reason = error || `docker compose exited with code ${result.status}`;
   throw new Error(`${relative("", join(folder, file ?? findFileName(folder) ?? ""))}: ${reason}`);
 }

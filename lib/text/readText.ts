@@ -2,10 +2,12 @@
 import { readFileSync } from "node:fs";
 import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
+export const NUL_PROBLEM = "got NUL characters, as UTF-16 has them; save the file as UTF-8";
+
 /** A file whose text would be misread. */
 export class EncodingError extends Error {
   constructor(file: string) {
-    super(`${file}: got NUL characters, as UTF-16 has them; save the file as UTF-8`);
+    super(`${file}: ${NUL_PROBLEM}`);
   }
 }
 

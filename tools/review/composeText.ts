@@ -1,5 +1,6 @@
 /** Reads compose files as they are written. Compose's own output no longer shows variables and inactive services. */
 import { readFileSync, statSync } from "node:fs";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { parseDocument } from "yaml";
 import type { Service } from "../../hosting/compose/model";
 
@@ -22,7 +23,10 @@ const SECTION = /^(services|include|networks|volumes|secrets|configs)$/;
 export function readComposeText(path: string): ComposeText | undefined {
   if (!/\.ya?ml$/.test(path) || !statSync(path, { throwIfNoEntry: false })?.isFile())
     return undefined;
-  const document = parseDocument(readFileSync(path, "utf8"), { merge: true, logLevel: "silent" });
+  const document = parseDocument(legacyHookDecode(readFileSync(path)), {
+    merge: true,
+    logLevel: "silent",
+  });
   if (document.errors.length > 0) return undefined;
   const content = (document.toJS({ maxAliasCount: 10_000 }) ?? {}) as ComposeText["content"];
   const keys = Object.keys(content).filter((key) => !/^(x-.*|name|version|models)$/.test(key));
