@@ -80,7 +80,7 @@ export interface UploadedFile {
   permissions?: string;
 }
 
-interface RecordedMount {
+export interface RecordedMount {
   type: string;
   source?: string;
   target: string;

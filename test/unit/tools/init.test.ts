@@ -98,6 +98,18 @@ describe("in a folder below the application", () => {
     rmSync(root, { recursive: true });
   });
 
+  test("a .dockerignore in UTF-16 is converted before the mounts are compared with it", async () => {
+    writeFileSync(
+      "../compose.yaml",
+      'services: { web: { build: ., ports: ["8000"], volumes: ["./data:/data"] } }',
+    );
+    mkdirSync("../data");
+    writeFileSync("../data/upload", "");
+    writeFileSync("../.dockerignore", Buffer.from("\ufefflog\r\n", "utf16le"));
+    await runInit();
+    expect(readFileSync("../.dockerignore", "utf8")).toMatch(/^log\r\n[^]*^data$/m);
+  });
+
   describe("the application's .env", () => {
     const git = (command: string) => execSync(`git -C .. ${command}`, { encoding: "utf8" });
     const listAdded = () => git("add --all --dry-run");
