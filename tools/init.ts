@@ -1,6 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { listUnreadableFiles } from "../lib/checks/checkContext";
 import { connectDocker } from "../lib/engine/connect";
+import { findIgnoreFile, type BuildFiles } from "../lib/engine/dockerignore";
 import { ignoreNoEngine } from "../lib/engine/errors";
 import { findServer } from "../lib/engine/server";
 import { OWN_FOLDER_HINT } from "../lib/engine/dockerCli";
@@ -21,7 +23,7 @@ import { checkClone, takeOverClone } from "./init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
 import { listFileModeWarnings } from "./init/fileModes";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
-import { completeIgnored, listDockerIgnoreFiles, listIgnored } from "./init/ignored";
+import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/program";
 import { replaceUserFile } from "./stack/replaceUserFile";
@@ -81,6 +83,7 @@ async function init({
     const model = file && (await readProject(file, appFolder, appService));
     const site = model ? await promptForWebService(model, appService, yes) : DOCKERFILE_SITE;
     if (model) sources = { compose: { model } };
+    await requireReadable(listContexts(sources), yes);
     const name = model?.name ?? basename(resolve(appFolder)).replace(/[^\w.-]+/g, "-");
     const freeSettings = await findFreeSettings(name, site.settings);
     // `app` is spread again at the end, so that the user's port wins.
@@ -95,7 +98,6 @@ async function init({
     const files = takeOverClone(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
-  for (const file of listDockerIgnoreFiles(sources)) await addLines(file, [], "ignores", yes);
   for (const [file, lines] of listIgnored(sources, hasOwnFolder)) {
     await addLines(file, lines, "ignores", yes);
   }
@@ -174,6 +176,15 @@ function writeProject(project: Project): string[] {
     console.log(`${path.padEnd(width)}  ${about}`);
   }
   return files.filter(({ isExecutable }) => isExecutable).map(({ path }) => path);
+}
+
+/** Offers to convert the ignore files of the builds. @throws Error if Docker still cannot read one of their files */
+async function requireReadable(contexts: BuildFiles[], isConfirmed: boolean): Promise<void> {
+  for (const file of new Set(contexts.map(findIgnoreFile))) {
+    await addLines(file, [], "ignores", isConfirmed);
+  }
+  const problems = listUnreadableFiles(contexts);
+  if (problems.length > 0) throw new Error(problems.join("\n"));
 }
 
 /**

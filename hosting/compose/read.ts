@@ -1,11 +1,11 @@
 /** Reads a compose file with Docker Compose itself, so that the file means exactly what it means to Compose. */
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { omit, parseModel, type ComposeModel } from "./model";
 import { formatSet } from "../../lib/settings/hints";
 import { quoteForShell } from "../../lib/text/quoteForShell";
-import { NUL_PROBLEM } from "../../lib/text/readText";
+import { NUL_PROBLEM, readDockerText } from "../../lib/text/readText";
 
 /** The file names that `docker compose` looks for, in order of precedence. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -21,8 +21,7 @@ function readComposeFileVariable(folder: string): string | undefined {
   const path = join(folder, ".env");
   // Python's virtual environment can have this name too.
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined;
-  // Like Compose, skip a byte order mark. A folder with a Dockerfile may have any `.env`, so this refuses nothing.
-  const text = new TextDecoder().decode(readFileSync(path));
+  const text = readDockerText(path);
   return /^COMPOSE_FILE=["']?([^"'\s]+)/m.exec(text)?.[1];
 }
 

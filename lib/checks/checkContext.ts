@@ -4,6 +4,7 @@ import { dirname, join, posix, relative, sep } from "node:path";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../engine/dockerignore";
 import { isDesktopFile } from "../engine/strayFiles";
 import { STATE } from "../settings/pulumiFiles";
+import { NUL_PROBLEM, readDockerText } from "../text/readText";
 
 /** The build context of an application that has only a Dockerfile. */
 export const listFolderContext = (folder?: string): BuildFiles[] =>
@@ -26,7 +27,17 @@ function findOwnFolder(files: BuildFiles, app = "."): string | undefined {
   return folder !== "" && relative(".", app).startsWith("..") ? folder : undefined;
 }
 
+/** One problem for each Dockerfile or ignore file in an encoding that Docker cannot read. */
+export function listUnreadableFiles(contexts: BuildFiles[]): string[] {
+  const files = new Set(contexts.flatMap((files) => [files.dockerfile, findIgnoreFile(files)]));
+  return [...files]
+    .filter((file) => existsSync(file) && readDockerText(file).includes("\0"))
+    .map((file) => `${file}: ${NUL_PROBLEM}`);
+}
+
 export function checkContext(contexts: BuildFiles[], stack: string, app?: string) {
+  const unreadable = listUnreadableFiles(contexts);
+  if (unreadable.length > 0) return unreadable;
   const state = ".pulumi-state";
   const settings = `Pulumi.${stack}.yaml`;
   const forbidden = [

@@ -53,7 +53,10 @@ function isAbandoned(lock: string, name: string): boolean {
   const claimedAt = statSync(join(lock, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
   // The clock may have been set back in the meantime.
   const ageMs = Math.abs(Date.now() - claimedAt);
-  return ageMs > (isProcessRunning(parseInt(name)) ? STALE_AFTER_MS : DEAD_AFTER_MS);
+  const pid = parseInt(name);
+  // In a container, a new process often gets the id of the killed one.
+  const isAlive = pid !== process.pid && isProcessRunning(pid);
+  return ageMs > (isAlive ? STALE_AFTER_MS : DEAD_AFTER_MS);
 }
 
 const removeClaim = (claim: string) => rmSync(claim, { recursive: true, force: true });

@@ -11,15 +11,16 @@ export class EncodingError extends Error {
   }
 }
 
-function refuseNul(text: string, file: string): string {
+/** A byte order mark decides the encoding, as Windows programs write one. Otherwise it is UTF-8. @throws EncodingError */
+export function readText(file: string): string {
+  const text = legacyHookDecode(readFileSync(file));
   if (text.includes("\0")) throw new EncodingError(file);
   return text;
 }
 
-/** A byte order mark decides the encoding, as Windows programs write one. Otherwise it is UTF-8. @throws EncodingError */
-export const readText = (file: string): string =>
-  refuseNul(legacyHookDecode(readFileSync(file)), file);
-
-/** For a file that Docker reads too. Docker skips the byte order mark of UTF-8, and knows no UTF-16. @throws EncodingError */
+/**
+ * Reads a file as Docker does, which skips the byte order mark of UTF-8, and knows no UTF-16. A rollback has to work with any
+ * such file, so only `listUnreadableFiles` refuses one.
+ */
 export const readDockerText = (file: string): string =>
-  refuseNul(new TextDecoder().decode(readFileSync(file)), file);
+  new TextDecoder().decode(readFileSync(file));

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { readText } from "../../lib/text/readText";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { PROJECT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
@@ -41,8 +41,9 @@ export function completeIgnored(
   lines: readonly string[],
 ): CompletedIgnoreFile | undefined {
   const before = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
-  const isUtf16 = before.includes(0);
-  const text = before.length > 0 ? readText(file) : "";
+  const text = legacyHookDecode(before);
+  // PowerShell's `>>` appends UTF-16 to any file. Git still obeys the other lines of such a mixture, so it keeps its bytes.
+  const isUtf16 = before.includes(0) && !text.includes("\0");
   const normalize = (line: string) => line.trim().replace(/^\/|\/$/g, "");
   const existing = text.split("\n").map(normalize);
   const added = lines.filter((line) => !existing.includes(normalize(line)));
@@ -55,10 +56,6 @@ export function completeIgnored(
     added,
   };
 }
-
-/** The ignore files of the builds. They have to be converted before anything else can read them. */
-export const listDockerIgnoreFiles = (app: Sources): Set<string> =>
-  new Set(listContexts(app).map(findIgnoreFile));
 
 /**
  * The required lines, by ignore file. Docker reads its ignore file in the build context, which can be above the

@@ -28,7 +28,7 @@ function findNpmCli(): string[] {
 /** npm links to the launcher, and pnpm writes a script into the same folder. */
 const isLauncher = (file: string) =>
   file.endsWith("node_modules/.bin/pulumi") ||
-  /\/tools\/pulumi\/(bin\/)?pulumi$/.test(realpathSync(file));
+  realpathSync(file).endsWith("/tools/pulumi/bin/pulumi");
 
 /** Whether the launcher manages the state and the passphrase: in a clone, after `init`, or once it has made a state. */
 function isLauncherProject(projectFile: ProjectFile): boolean {

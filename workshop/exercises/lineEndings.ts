@@ -21,8 +21,7 @@ export function requireUnixScripts(folder: string): void {
     .map((name) => join(folder, name))
     .filter(isWindowsScript);
   if (scripts.length === 0) return;
-  // npm passes the user's working directory in INIT_CWD.
-  const paths = scripts.map((file) => `"${relative(process.env.INIT_CWD ?? ".", file)}"`);
+  const paths = scripts.map((file) => `"${relative(".", file)}"`);
   throw new NotYet(
     "Linux cannot run scripts with Windows line endings (CRLF). Set your editor to LF, and convert them:\n" +
       `perl -pi -e 's/\\r$//' ${paths.join(" ")}`,

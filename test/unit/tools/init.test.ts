@@ -101,13 +101,18 @@ describe("in a folder below the application", () => {
   test("a .dockerignore in UTF-16 is converted before the mounts are compared with it", async () => {
     writeFileSync(
       "../compose.yaml",
-      'services: { web: { build: ., ports: ["8000"], volumes: ["./data:/data"] } }',
+      'services: { web: { build: ., ports: ["8000"], volumes: ["./shop.db:/shop.db"] } }',
     );
-    mkdirSync("../data");
-    writeFileSync("../data/upload", "");
+    writeFileSync("../shop.db", "SQLite format 3\0");
     writeFileSync("../.dockerignore", Buffer.from("\ufefflog\r\n", "utf16le"));
     await runInit();
-    expect(readFileSync("../.dockerignore", "utf8")).toMatch(/^log\r\n[^]*^data$/m);
+    expect(readFileSync("../.dockerignore", "utf8")).toMatch(/^log\r\n[^]*^shop\.db$/m);
+  });
+
+  test("a .dockerignore that cannot be converted stops it before it writes the project", async () => {
+    writeFileSync("../.dockerignore", Buffer.from("log\r\n", "utf16le"));
+    await expect(runInit()).rejects.toThrow(/\.dockerignore: .*save the file as UTF-8/);
+    expect(existsSync("Pulumi.yaml")).toBe(false);
   });
 
   describe("the application's .env", () => {
@@ -266,6 +271,11 @@ test("an ignore file in UTF-16 becomes UTF-8, which git and Docker read", () => 
     added: ["b"],
   });
   expect(complete(written, ["a"])?.content).toEqual(Buffer.from("a\r\nMüller\r\n"));
+});
+
+test("an ignore file to which PowerShell has appended a line still gets the new ones", () => {
+  const written = Buffer.concat([Buffer.from("dist\n"), Buffer.from("notes\n", "utf16le")]);
+  expect(complete(written, ["a"])?.content).toEqual(Buffer.concat([written, Buffer.from("\na\n")]));
 });
 
 test("an ignore file in another encoding keeps its bytes", () => {

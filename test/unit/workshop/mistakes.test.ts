@@ -26,7 +26,7 @@ describe("the command in the message about Windows line endings converts only sc
     try {
       requireUnixScripts(folder);
     } catch (error) {
-      execSync((error as Error).message.split("\n")[1], { cwd: process.env.INIT_CWD });
+      execSync((error as Error).message.split("\n")[1]);
     }
     expect(readFileSync(join(folder, name), "utf8")).toBe(after);
     expect(() => requireUnixScripts(folder)).not.toThrow();

@@ -93,3 +93,10 @@ describe("a project below the root of the build context", () => {
     ]);
   });
 });
+
+test.each([".dockerignore", "Dockerfile"])("a %s in UTF-16 is refused by name", (file) => {
+  writeFileSync(file, Buffer.from("\ufeff.pulumi-state\r\nPulumi.*.yaml\r\n", "utf16le"));
+  expect(checkContext(listFolderContext("."), "test")).toEqual([
+    expect.stringMatching(new RegExp(`${file}: .*save the file as UTF-8$`)),
+  ]);
+});

@@ -56,6 +56,6 @@ test.each([
   ["UTF-16", Buffer.from("\ufeff.env\r\n", "utf16le")],
   ["UTF-16, other byte order", Buffer.from("\ufeff.env", "utf16le").swap16()],
   ["UTF-16 without a byte order mark", Buffer.from(".env\n", "utf16le")],
-])("a file in %s is refused, because Docker would exclude nothing", (_, content) => {
-  expect(() => listExcluded(content, [".env"])).toThrow(/\.dockerignore: .*save the file as UTF-8/);
+])("a file in %s excludes nothing, as in Docker", (_, content) => {
+  expect(listExcluded(content, [".env"])).toEqual([]);
 });

@@ -33,7 +33,8 @@ function leaveLock(pid: number, time: number): void {
 
 test.each([
   ["a killed process", DEAD, 10_000],
-  ["a suspended process", process.pid, 300_000],
+  ["a killed process with this one's id", process.pid, 10_000],
+  ["a suspended process", process.ppid, 300_000],
 ])("the work waits for the lock of %s", (_, pid, limitMs) => {
   const lockedAt = Date.now() - limitMs + 200;
   leaveLock(pid, lockedAt);
