@@ -1,4 +1,5 @@
 /** What `rollback` and `docker compose run` get after each kind of release, and what happens to an interrupted job. */
+import { writeFileSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { join } from "node:path";
 import { scenario } from "../../../../support/jest/scenario";
@@ -81,11 +82,20 @@ describe("a site with a worker and a job", () => {
       await site.type("npx pulumi preview --expect-no-changes");
     });
 
-    test.step("a release of code, a restart and scaling, rollback restores the code", async () => {
+    test.step("a release of code, a restart and scaling, rollback restores the code, also with build files in UTF-16", async () => {
       await release("4");
       await site.type("npx scaling-lab restart");
       await site.type("npx pulumi config set nodeCount 1", UP);
+      const texts = {
+        Dockerfile: site.read("Dockerfile"),
+        ".dockerignore": site.read(".dockerignore"),
+      };
+      for (const [file, text] of Object.entries(texts)) {
+        writeFileSync(join(site.folder, file), `\uFEFF${text}`, "utf16le");
+      }
+      expect(await site.fail(UP)).toMatch(/nothing was changed[^]*Dockerfile: .*as UTF-8/);
       await expectNoLoss(() => site.type(ROLLBACK));
+      site.write(texts);
       await expectEverywhere("3");
       await site.type(UNPIN, UP);
     });
