@@ -137,7 +137,7 @@ beforeAll(async () => {
   port = await findFreePortRange(NAME, 2);
   neighbour = { PREFIX: `${NAME}-neighbour-`, HTTP_PORT: String(port + 1) };
   lab.edit(`${FOLDER}/.env`, "PREFIX=\nHTTP_PORT=8080", `PREFIX=${NAME}-\nHTTP_PORT=${port}`);
-  firstReport = await lab.shell("npx scaling-lab report");
+  firstReport = await lab.shell("tools/pulumi/bin/scaling-lab report");
 });
 afterAll(async () => {
   for (const variables of [neighbour, {}]) await compose("down --rmi local", variables);
@@ -319,7 +319,7 @@ scenario("a student measures the cluster, passes all steps and builds the report
   test.step("a second report keeps the answers, and has the student's evidence with both failures", async () => {
     lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
     const answers = read("report/report.md");
-    expectOutcome(await lab.shell("npx scaling-lab report"), 0, /report\/index\.html/);
+    expectOutcome(await lab.shell("tools/pulumi/bin/scaling-lab report"), 0, /report\/index\.html/);
     expect(read("report/report.md")).toBe(answers);
     for (const [task, kinds] of DELIVERABLES.entries()) {
       const files = readdirSync(join(lab.folder, `logs/task ${task}`));
@@ -343,7 +343,11 @@ scenario("a student measures the cluster, passes all steps and builds the report
   test.step("--out and --task write one task's evidence into another folder", async () => {
     const out = join(lab.folder, "out");
     mkdirSync(out);
-    expectOutcome(await lab.shell("npx scaling-lab report --out out --task 6"), 0, /out\/report/);
+    expectOutcome(
+      await lab.shell("tools/pulumi/bin/scaling-lab report --out out --task 6"),
+      0,
+      /out\/report/,
+    );
     expect(readdirSync(join(out, "logs"))).toEqual(["task 6"]);
     await expectGoodPage(out, ["an extra node has joined"]);
   });
