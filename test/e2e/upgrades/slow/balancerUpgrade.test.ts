@@ -1,7 +1,9 @@
-/** The upgrade from 0.5.0 or 0.6.0 replaces the balancer and no node: in a lab, on the example site and on a Swarm. */
+/**
+ * The upgrade from 0.5.0 or 0.6.0 in a lab, on the example site and on a Swarm. It replaces the balancer and the lab's own
+ * nodes, which have new images, and keeps the nodes of a user's application.
+ */
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { scenario } from "../../../support/jest/scenario";
 import { LabCheckout } from "../../../support/lab/checkout";
 import { readIds } from "../../../support/lab/editedLab";
@@ -116,16 +118,17 @@ beforeAll(() => app.writeVersion("1"));
 afterAll(() => app.remove());
 
 test.each([
-  { ...RELEASES[0], nodes: "with Serf", config: {}, load: LIGHT_LOAD },
+  { ...RELEASES[0], nodes: "with Serf", config: {}, load: LIGHT_LOAD, kept: [] },
   {
     ...RELEASES[1],
     nodes: "without Serf",
     config: app.config,
     load: { ...LIGHT_LOAD, expectedStatuses: { GET: 200, POST: 200 } },
+    kept: ["s1", "s2"],
   },
 ])(
   "a Swarm of $version whose nodes run $nodes replaces one balancer at a time",
-  async ({ commit, config, load }) => {
+  async ({ commit, config, kept, load }) => {
     const swarm = await SwarmLab.create("e2e-upgraded-swarm", config, (lab) =>
       asReleased(lab, commit).up(),
     );
@@ -139,8 +142,8 @@ test.each([
       console.log(results.map(formatLoadResult).join("\n"));
       const outages = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
       outages.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(outages[i].until));
-      // The lab's own application has a new image.
-      expect(isDeepStrictEqual(await swarm.readTasks(), tasks)).toBe("app" in config);
+      const after = await swarm.readTasks();
+      expect(Object.keys(tasks).filter((name) => after[name] === tasks[name])).toEqual(kept);
       await swarm.awaitAgreement();
       await swarm.lab.succeed("preview", "--expect-no-changes");
     } finally {
