@@ -31,16 +31,20 @@ const anchorsOf = (page: string) =>
 const findMissing = (file: string, pattern: RegExp, exists: (text: string) => boolean) =>
   [...read(file).matchAll(pattern)].map(([, text]) => text).filter((text) => !exists(text));
 
-describe.each(DOCUMENTS)("%s", (file) => {
-  test("its links lead to pages and headings of this repository", () => {
+// The changelog also names files and keys that no longer exist, so only its links are checked.
+test.each([...DOCUMENTS, "CHANGELOG.md"])(
+  "the links of %s lead to pages and headings of this repository",
+  (file) => {
     const isValidLink = (link: string) => {
       const [path, anchor] = link.split("#");
       const target = path ? join(dirname(file), path) : file;
       return existsSync(target) && (!anchor || anchorsOf(read(target)).includes(anchor));
     };
     expect(findMissing(file, /\]\((?!https?:)([^)\s]+)\)/g, isValidLink)).toEqual([]);
-  });
+  },
+);
 
+describe.each(DOCUMENTS)("%s", (file) => {
   test("its paths are files or folders", () => {
     const pathExists = (path: string) => existsSync(path.replace(/[^/]*\*.*/, ""));
     // The exercises of the course say which files to create.
@@ -83,9 +87,10 @@ test("each arrow of the sequence diagram names a file", () => {
   expect(findMissing("docs/architecture.md", /->>.*?([\w/.]+)$/gm, existsSync)).toEqual([]);
 });
 
-test("the README names the package's version", () => {
+test("the README and the changelog name the package's version", () => {
   const { version } = JSON.parse(read("package.json")) as { version: string };
   expect(read("README.md")).toContain(`This is version ${version.replace(/\.\d+$/, "")},`);
+  expect(read("CHANGELOG.md")).toContain(`\n## ${version}\n`);
 });
 
 test("docs/reference.md is as `npm run format` writes it", () => {

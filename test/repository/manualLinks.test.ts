@@ -46,7 +46,8 @@ test("the package has every page of the manual, with its images", () => {
   const manual = execFileSync("git", ["ls-files", "docs/*.md", "docs/images"], {
     encoding: "utf8",
   });
-  const paths = [...manual.trim().split("\n"), "README.md", "CONTRIBUTING.md", "test/promises.md"];
+  const others = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "test/promises.md"];
+  const paths = [...manual.trim().split("\n"), ...others];
   expect(paths.filter((path) => !report.includes(`"${path}"`))).toEqual([]);
 });
 

@@ -258,7 +258,8 @@ test("an upgrade of scaling-lab reaches the server", async () => {
   const change =
     "tar -xzf git+URL && echo // upgraded >>package/index.ts && tar -czf git+URL package";
   await runCommand(change, {}, dirname(site.placeholders["git+URL"]));
-  for (const command of commandsIn("docs/upgrading.md")) await runCommand(command);
+  const commands = ["docs/upgrading.md", "CHANGELOG.md"].flatMap((page) => commandsIn(page));
+  for (const command of commands) await runCommand(command);
   expect(await onServer("tail -n 1 node_modules/dynamic-scaling-lab/index.ts")).toBe(
     "// upgraded\n",
   );

@@ -146,7 +146,7 @@ test("the manual frees a lab that 0.4.0 has updated after a rename, and destroy 
     const inVolume = (command: string) =>
       runInContainer(lab.container("ha"), [command, "/var/lib/closed/.kept"], { user: "haproxy" });
     expect(await inVolume("touch")).toMatchObject({ exitCode: 0 });
-    const commands = commandsIn("docs/upgrading.md", "A renamed stack is stuck");
+    const commands = commandsIn("CHANGELOG.md", "0.5.0");
     const result = await lab.shell(commands.join("\n").replaceAll("npx ", "tools/pulumi/bin/"));
     expect(result).toEqual({
       code: 0,

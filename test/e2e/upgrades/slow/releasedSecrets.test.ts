@@ -117,7 +117,7 @@ test.each(Object.entries(KINDS))("%s", async (_kind, { settings = {}, keys, prog
   expect(findMarkers(update + (await simulate(lab, "stack export")), NAMES)).toEqual([]);
   // The nodes have no diff, so Pulumi has carried their old outputs over.
   expect(update).not.toMatch(/:(Container|ComposeNode|SwarmService) (shop-|course-)?s\d/);
-  // docs/upgrading.md names these folders.
+  // CHANGELOG.md names these folders.
   const folders = listFilesWithMarkers(lab, NAMES).map((file) => file.split("/")[0]);
   expect([...new Set(folders)]).toEqual(leaked.length > 0 ? ["backups", "history"] : []);
 

@@ -175,7 +175,7 @@ describe("a project from `init`", () => {
     const script = readFileSync(plugin, "utf8");
     write(SCRIPT, script.replace("/docker-auto/", "/docker/"));
     expect(await start()).toBe("fallback");
-    const command = commandsIn("docs/upgrading.md", "Steps for older sites").at(-1)!;
+    const command = commandsIn("CHANGELOG.md", "0.2.0").at(-1)!;
     execFileSync("sh", ["-ec", command], { cwd: folder });
     expect(await start()).toMatch(/^official/);
   });
