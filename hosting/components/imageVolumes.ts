@@ -24,7 +24,7 @@ export function declareImageVolumes(
   { backend, image, findings }: ImageVolumesArgs,
   opts: pulumi.ResourceOptions,
 ): pulumi.Output<string> {
-  const { app, config, shareable } = backend;
+  const { app, config, nodes, shareable, volumes = {} } = backend;
   const inputs: Args<ImageVolumesInputs> = { __project: imageProjectOf(config.namePrefix) };
   if (findings.volumeRecords) inputs.volumeRecords = findings.volumeRecords;
   // The image of a rollback has run on the nodes before, so it needs no check.
@@ -33,6 +33,8 @@ export function declareImageVolumes(
     const limit = { allowed: [...shareable, ...mounted], ...explainLimit(config) };
     inputs.__limit = image.apply((id) => ({ ...limit, image: id }));
   }
+  const paths = Object.keys(volumes);
+  if (paths.length > 0) inputs.__next = { image, node: nodes[0].containerName, paths };
   const { urn } = new LabResource<ImageVolumesInputs>("ImageVolumes", "volumes", inputs, opts);
   return urn.apply(() => image);
 }

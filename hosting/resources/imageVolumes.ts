@@ -8,6 +8,7 @@ import { listImageVolumes, listProjectVolumes, toMountPath } from "../compose/an
 import type { Service } from "../compose/model";
 import { COMPOSE_LABEL } from "../compose/nodeModel";
 import { listRecorded, writeRecords, type VolumeRecords } from "../compose/volumeRecord";
+import { refuseHiddenCode, type NextVersion } from "./hiddenCode";
 
 /** The `VOLUME`s with data that are not among the allowed paths. A preview does not know those of a new image. */
 export async function listRefusedVolumes(service: Service, image: string, allowed: string[]) {
@@ -28,11 +29,14 @@ export interface ImageVolumesInputs {
   volumeRecords?: VolumeRecords;
   /** Absent if the image may have any `VOLUME`. `key` and `remedy` are for the error. */
   __limit?: { image: string; allowed: string[]; key: string; remedy: string };
+  /** Absent if the nodes have no volumes yet. */
+  __next?: NextVersion;
 }
 
 /** For an application without a compose file, this does what `ComposeProject` and `ComposeServices` do for volumes. */
 export const imageVolumes: ResourceType<ImageVolumesInputs> = {
   async check(news) {
+    if (news.__next && !isUnknown(news.__next.image)) await refuseHiddenCode(news.__next);
     if (!news.__limit) return news;
     const { allowed, image, key, remedy } = news.__limit;
     const refused = await listRefusedVolumes({}, image, allowed);

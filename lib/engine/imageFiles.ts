@@ -1,6 +1,8 @@
 /** Looks into the files of an image, which needs no program in it. */
+import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
-import { extract } from "tar-stream";
+import { pipeline } from "node:stream/promises";
+import { extract, type Header } from "tar-stream";
 import { connectDocker, ignoreNotFound } from "./connect";
 import { removeContainer } from "./remove";
 
@@ -15,12 +17,32 @@ const answers = new Map<string, Promise<boolean>>();
  */
 export function hasFilesAt(image: string, path: string): Promise<boolean> {
   const key = `${image} ${path}`;
-  if (!answers.has(key)) answers.set(key, inspectPath(image, path));
+  if (!answers.has(key)) answers.set(key, readPath(image, path, hasContent).then(Boolean));
   return answers.get(key)!;
 }
 
-/** Only a container has files that the engine hands out. This one never starts. */
-async function inspectPath(image: string, path: string): Promise<boolean> {
+/** The digests of the selected files below a path of an image. Each name begins with the last part of that path. */
+export async function digestFilesAt(
+  image: string,
+  path: string,
+  select: (file: Header) => boolean,
+) {
+  const digests = new Map<string, string>();
+  await readPath(image, path, async (archive) => {
+    const entries = extract();
+    archive.on("error", (error) => entries.destroy(error)).pipe(entries);
+    for await (const entry of entries) {
+      const hash = createHash("sha256").setEncoding("hex");
+      await pipeline(entry, hash);
+      if (entry.header.type === "file" && select(entry.header))
+        digests.set(entry.header.name, hash.read() as string);
+    }
+  });
+  return digests;
+}
+
+/** Only a container has files that the engine hands out. This one never starts. @returns undefined if the path is missing */
+async function readPath<T>(image: string, path: string, read: (archive: Readable) => Promise<T>) {
   const container = await connectDocker().createContainer({
     Image: image,
     Entrypoint: ["true"],
@@ -28,7 +50,7 @@ async function inspectPath(image: string, path: string): Promise<boolean> {
   });
   try {
     const archive = await container.getArchive({ path }).catch(ignoreNotFound);
-    return archive !== undefined && (await hasContent(archive as Readable));
+    return archive && (await read(archive as Readable));
   } finally {
     await removeContainer(container);
   }

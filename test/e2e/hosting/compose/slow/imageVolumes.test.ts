@@ -73,6 +73,24 @@ describe.each([
     expect(await listVolumes()).toContain(volume);
   });
 
+  test("refuses code that the volume would hide, but not other first content", async () => {
+    await ledger.run(
+      "printf '\\nCOPY page.html settings.json /data/' >> Dockerfile; touch page.html settings.json",
+    );
+    await lab.up();
+    await ledger.run("echo {} > settings.json");
+    await release("2");
+
+    const { Id } = await identity(lab, "s1");
+    await ledger.run("echo new > page.html");
+    expect((await tryUp()).output).toMatch(/changes \/data\/page\.html, .* VOLUME \/data keeps/);
+    expect(await identity(lab, "s1")).toMatchObject({ Id });
+
+    ledger.writeDockerfile({ isOnBase });
+    await release("3");
+    await ledger.expectAllRows();
+  });
+
   test("keeps every row through an upgrade that replaces the node", async () => {
     await asReleased(lab, WITHOUT_RECORDS).up();
     await release("2");
