@@ -69,7 +69,7 @@ declare const SETTINGS: {
 	app: Setting<string>;
 	/** Name of the web service: the service of the compose file that visitors open. If empty, it is detected automatically. */
 	appService: Setting<string>;
-	/** Paths or host names by which visitors reach other services (docs/your-app.md) of the compose file. For example, `routes.api` can be `/api` or `api.example.com`. */
+	/** Paths or host names by which visitors reach other services (docs/recipes.md) of the compose file. For example, `routes.api` can be `/api` or `api.example.com`. */
 	routes: Setting<Record<string, string>>;
 	/** Compose project name for a separate copy of the services, with separate data. If empty, the site uses the same project as `docker compose`. */
 	appProject: Setting<string>;
@@ -97,9 +97,9 @@ declare const SETTINGS: {
 	nodeCount: Setting<number>;
 	/** Memory limit per node, in MiB. With a compose file, the file's limit applies unless you set this key. */
 	nodeMemory: Setting<number>;
-	/** Host port of s1; s2 gets the next port, and so on. 0 publishes no node ports, and is the default with `app`. With `domain`, these ports are reachable only from this machine. */
+	/** Host port of s1; s2 gets the next port, and so on. 0 publishes no node ports, and is the default with `app`. With `domain`, these ports are published on 127.0.0.1 (docs/security.md). */
 	nodePorts: Setting<number>;
-	/** Host address on which the site is published. `127.0.0.1` allows only this machine. `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/your-app.md), or one address of each family: `0.0.0.0,::`. */
+	/** Host address on which the site is published. `127.0.0.1` is meant for this machine, but some engines let others connect (docs/security.md). `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/recipes.md), or one address of each family: `0.0.0.0,::`. */
 	publishAddress: Setting<string>;
 	/** Host port for HTTP. With `domain`, this key applies only if you also set `httpsPort`. Otherwise, such a site uses port 80. */
 	httpPort: Setting<number>;
@@ -147,11 +147,11 @@ declare const SETTINGS: {
 	stickySessions: Setting<boolean>;
 	/** Comma-separated IPv4 addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, a site with `domain` trusts no client, a site with `replacedProxy` trusts only its `subnet`, and any other site trusts all. See Forwarding headers (docs/requests.md). */
 	trustedProxies: Setting<string>;
-	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
+	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/recipes.md). */
 	sitePassword: Setting<string>;
 	/** File with custom rules (docs/requests.md) for haproxy.cfg, relative to the project; at most 32 MB. */
 	haproxyLines: Setting<string>;
-	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
+	/** Webhook URL that receives an alert when the site has a problem (docs/recipes.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
 	/** Whether the balancer logs every request of a visitor, and not only errors. `init` turns it on if the balancer replaces a proxy. See The access log (docs/logs.md). */
 	accessLog: Setting<boolean>;

@@ -7,6 +7,7 @@ import { SETTINGS } from "../../lib/settings/settings";
 import { COMMANDS } from "../../tools/cli/commands";
 import { buildProjectFiles } from "../../tools/init/files";
 import { regenerateTables } from "../../workshop/reference";
+import { commandsIn } from "../support/manual/commandsIn";
 
 const DOCUMENTS = [
   "README.md",
@@ -113,4 +114,17 @@ test("a project from `init` has the provider entry that the manual names for it"
 
 test("the guide shows the compose file of the example, which the tests deploy", () => {
   expect(read("docs/your-app.md")).toContain(read("docs/example/compose.yaml"));
+});
+
+test("each section whose commands a test runs by its heading has commands", () => {
+  const { stdout } = spawnSync("git", ["grep", "-hE", "commandsIn|follow", "--", "test/*.ts"]);
+  const call = /(?:commandsIn\("(.+?)"|\.follow\("(.+?)"), "(.+?)"\)/g;
+  const sections = [...String(stdout).matchAll(call)].map(([, file, page, heading]) => ({
+    file: file ?? `docs/${page}.md`,
+    heading,
+  }));
+  const hasCommands = ({ file, heading }: (typeof sections)[number]) =>
+    read(file).includes(`\n## ${heading}\n`) && commandsIn(file, heading).length > 0;
+  expect(sections.length).toBeGreaterThan(20);
+  expect(sections.filter((section) => !hasCommands(section))).toEqual([]);
 });

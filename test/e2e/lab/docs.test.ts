@@ -1,4 +1,4 @@
-/** Runs the commands of the README and the reference. package.test.ts runs those of docs/your-app.md. */
+/** Runs the commands of the README and the reference. package.test.ts runs those of the guides. */
 import { commandsIn } from "../../support/manual/commandsIn";
 import { isRun, LabReader } from "../../support/manual/labReader";
 

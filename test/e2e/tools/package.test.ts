@@ -24,7 +24,7 @@ import { requireFromMachine } from "../../support/jest/needs";
 const isOfficial = requireFromMachine("official-provider", findOfficialProvider() !== undefined);
 
 const checkout = resolve(__dirname, "../../..");
-const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
+const [first, init, ...others] = ["your-app.md", "updates.md", "operation.md"].flatMap((page) =>
   commandsIn(join(checkout, "docs", page)),
 );
 const install = first.split(" && ").at(-1)!;

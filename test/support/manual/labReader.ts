@@ -26,6 +26,8 @@ const SKIPPED = [
   // The lab has no compose file.
   "npx pulumi config set appProject",
   "npx scaling-lab init",
+  // test/e2e/tools/package.test.ts
+  "npx scaling-lab passphrase",
 ];
 
 /** Dockerfile of the user's application in the examples. */

@@ -1,4 +1,4 @@
-/** Runs "Moving to another domain" of docs/your-app.md under load, with a local certificate authority. */
+/** Runs "Moving to another domain" of docs/recipes.md under load, with a local certificate authority. */
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { Pebble } from "../../../../support/engine/pebble";
@@ -13,8 +13,8 @@ const NAME = "e2e-moving";
 const OLD = `${NAME}.example.com`;
 const NEW = `${NAME}.example.org`;
 
-const section = readFileSync("docs/your-app.md", "utf8")
-  .split("### Moving to another domain\n")[1]
+const section = readFileSync("docs/recipes.md", "utf8")
+  .split("## Moving to another domain\n")[1]
   .split("\n## ")[0];
 const [addName, deployName, ...redirect] = parseCommands(section, /^```bash\n([^]*?)^```/gm);
 

@@ -1,4 +1,4 @@
-/** Runs recipes of docs/your-app.md, and two mistakes, on the example site under load. */
+/** Runs commands of docs/recipes.md and docs/operation.md, and two mistakes, on the example site under load. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { scenario } from "../../../../support/jest/scenario";
@@ -7,7 +7,7 @@ import { commandsIn } from "../../../../support/manual/commandsIn";
 import { ExampleSite } from "../../../../support/projects/exampleSite";
 import { ROLLBACK, UP } from "../../../../support/projects/releasingTeam";
 
-const GUIDE = readFileSync("docs/your-app.md", "utf8");
+const GUIDE = readFileSync("docs/recipes.md", "utf8");
 
 let site: ExampleSite;
 let databaseStart: string;
@@ -38,7 +38,7 @@ async function expectNoInterruption(work: () => Promise<string>): Promise<void> 
 }
 
 scenario("Rotate a database password", (test) => {
-  const commands = commandsIn("docs/your-app.md", "Rotate a database password");
+  const commands = commandsIn("docs/recipes.md", "Rotate a database password");
   const createAndDeploy = commands.slice(0, -1);
   const disable = commands.at(-1)!;
   const query = (sql: string) => site.type(`docker exec shop-db-1 psql -U postgres -Atc "${sql}"`);
@@ -114,6 +114,15 @@ scenario("Scheduled tasks", (test) => {
     const inWorker = await inProject(`docker compose exec -T worker ${printTemplate}`);
     expect(inWorker).toContain("<h1>Uploads</h1>");
   });
+});
+
+test("Everyday operation: status, logs and one-off tasks print what the page shows", async () => {
+  const status = await site.follow("operation", "Status");
+  expect(status).toContain("No problems. 1 of 1 node serves.");
+  expect(await site.follow("operation", "Logs")).toMatch(/^(\S+ s1 .*\n){4}$/);
+  const tasks = await site.follow("operation", "A one-off task");
+  expect(tasks).toMatch(/\[X\] 0001_initial[^]*^ +1\n\(1 row\)[^]*\[X\] 0001_initial/m);
+  expect(await site.startTimeOf("db-1")).toBe(databaseStart);
 });
 
 scenario("mistakes in a running site", (test) => {

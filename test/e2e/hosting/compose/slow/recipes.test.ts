@@ -101,18 +101,19 @@ test("review names a changed file, and the services that it replaces", async () 
   expect(review).toMatch(/Replaces the services migrate and worker/);
 });
 
-test("Rollbacks and data: the previous version serves, and then the current one again", async () => {
+test("Roll back: the previous version serves, and then the current one again", async () => {
   site.setVersion("v2");
   await site.type("npx pulumi up");
-  const [rollback, forward] = commandsIn("docs/updates.md", "Rollbacks and data");
+  const [rollback, forward] = commandsIn("docs/operation.md", "Roll back");
   await site.type(rollback);
   expect(await site.readPage()).toMatch(/^v1 hello orders=2/);
   await site.type(forward);
   expect(await site.readPage()).toMatch(/^v2 hello orders=2/);
 });
 
-test("Rebuild or restart the nodes: the worker gets new layers too, and the database keeps running", async () => {
-  const [rebuild, restart] = commandsIn("docs/updates.md", "Rebuild or restart the nodes");
+test("Rebuild the images, and Restart: the worker gets new layers too, and the database keeps running", async () => {
+  const [rebuild] = commandsIn("docs/updates.md", "Rebuild the images");
+  const [restart] = commandsIn("docs/operation.md", "Restart");
   const readPackageLayer = async (name: string) => {
     const { Image } = await site.container(name).inspect();
     return (await engine.getImage(Image).inspect()).RootFS.Layers![1];
@@ -195,7 +196,7 @@ test("Other services: the route leads to the other service", async () => {
     "  worker:",
     "  api: { <<: *app, expose: [8000], environment: { GREETING: api } }\n$&",
   );
-  await site.follow("your-app", "Other services");
+  await site.follow("recipes", "Other services");
   await setAndDeploy("set --path routes.api '/api -> /'");
   expect((await site.get("/api/")).body).toMatch(new RegExp(`^${version} api orders=2`));
   expect(await site.readPage()).toMatch(new RegExp(`^${version} hello `));
@@ -254,7 +255,7 @@ test("Central logs: the collector has the balancer's lines", async () => {
 
 test("A test site: only visitors with the password get in", async () => {
   await site.type("npx scaling-lab passphrase");
-  await site.follow("your-app", "A test site");
+  await site.follow("recipes", "A test site");
   expect((await site.get()).status).toBe(401);
   const authorization = `Basic ${btoa("visitor:open-sesame")}`;
   expect((await site.get("/", { authorization })).body).toContain("orders=2");

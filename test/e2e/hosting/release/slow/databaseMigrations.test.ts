@@ -1,4 +1,4 @@
-/** Follows "Database migrations" of docs/updates.md with Django and with Alembic. */
+/** Follows docs/migrations.md with Django and with Alembic. */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { scenario } from "../../../../support/jest/scenario";
@@ -7,7 +7,8 @@ import { ExampleSite } from "../../../../support/projects/exampleSite";
 import { ROLLBACK, UP } from "../../../../support/projects/releasingTeam";
 
 const START = "npx scaling-lab start";
-const page = readFileSync("docs/updates.md", "utf8");
+const page = readFileSync("docs/migrations.md", "utf8");
+const [SUMMARY] = /^Done: .*/m.exec(readFileSync("docs/updates.md", "utf8"))!;
 
 describe("Django", () => {
   const site = new ExampleSite("e2e-column");
@@ -54,7 +55,7 @@ describe("Django", () => {
       await addField("title", "null=True");
       const release = await uploadDuring(UP);
       expect(release.statuses).toEqual(new Set([302]));
-      expect(release.output).toContain(/^Done: .*/m.exec(page)![0]);
+      expect(release.output).toContain(SUMMARY);
       expect(await site.type("npx scaling-lab logs migrate")).toContain("upload_title... OK");
       expect((await uploadDuring(ROLLBACK)).statuses).toEqual(new Set([302]));
     });
