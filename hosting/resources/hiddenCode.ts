@@ -18,9 +18,11 @@ export interface NextVersion {
 /** Other files, such as a database or settings, are the first content of the volume, which the application then owns. */
 const CODE = /\.([cm]?[jt]s|css|html?|php|py|rb|pl|sh|jar|war|dll|wasm)$/;
 
-/** A compiled program has no extension. Files from Windows are all executable, so the mode alone says nothing. */
-const isCode = ({ mode = 0, name }: Header) =>
-  CODE.test(name) || (posix.extname(name) === "" && (mode & 0o111) !== 0);
+/** A compiled program has no extension. Files from Windows are all executable, and `chmod 777` is common for data. */
+const isProgram = ({ mode = 0, name }: Header) =>
+  !posix.basename(name).includes(".") && (mode & 0o111) !== 0 && (mode & 0o002) === 0;
+
+const isCode = (file: Header) => CODE.test(file.name) || isProgram(file);
 
 /** @throws Error that names the files */
 export async function refuseHiddenCode({ image, node, paths }: NextVersion): Promise<void> {
@@ -30,15 +32,18 @@ export async function refuseHiddenCode({ image, node, paths }: NextVersion): Pro
   const declared = (await listImageVolumes({}, image)).map(toMountPath);
   for (const { Destination: path } of current.Mounts) {
     if (!paths.includes(path) || !declared.includes(path)) continue;
-    const before = await digestFilesAt(current.Image, path, isCode);
     const after = await digestFilesAt(image, path, isCode);
-    const changed = [...after.keys()].filter((name) => after.get(name) !== before.get(name));
+    if (after.size === 0) continue;
+    const before = await digestFilesAt(current.Image, path, isCode);
+    // A file that only the new image has can be an upload from the build context, or one that the volume has kept.
+    const changed = [...after.keys()].filter(
+      (name) => before.has(name) && before.get(name) !== after.get(name),
+    );
     if (changed.length === 0) continue;
     const files = formatShortList(changed.map((name) => posix.join(posix.dirname(path), name)));
     throw new Error(
       `this version changes ${files}, but the nodes would keep running the old code, because VOLUME ${path} keeps its content. ` +
-        "No node was replaced. Put the code outside of that folder, or limit the VOLUME to the folder with the data. " +
-        `The current volume is kept either way; to copy data from it first: docker cp ${node}:${path} .`,
+        "No node was replaced. Put the code outside of that folder in the image. Leave the VOLUME as it is, so that the data stays.",
     );
   }
 }

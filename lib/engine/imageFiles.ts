@@ -32,10 +32,14 @@ export async function digestFilesAt(
     const entries = extract();
     archive.on("error", (error) => entries.destroy(error)).pipe(entries);
     for await (const entry of entries) {
+      const { header } = entry;
+      if (header.type !== "file" || !select(header)) {
+        entry.resume();
+        continue;
+      }
       const hash = createHash("sha256").setEncoding("hex");
       await pipeline(entry, hash);
-      if (entry.header.type === "file" && select(entry.header))
-        digests.set(entry.header.name, hash.read() as string);
+      digests.set(header.name, hash.read() as string);
     }
   });
   return digests;
