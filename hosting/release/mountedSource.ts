@@ -3,6 +3,7 @@ import { join, matchesGlob, normalize, relative, resolve } from "node:path";
 import { parseDockerfile, readDockerfile } from "../../lib/engine/dockerfile";
 import { isWithin } from "../checks/mountedFiles";
 import { hasTrackedFiles } from "../checks/writtenPaths";
+import { readDockerfileOf } from "../compose/bases";
 import type { Service } from "../compose/model";
 import { isConfigMount } from "../compose/sharedData";
 
@@ -16,9 +17,14 @@ const PACKAGE_LISTS = [
 const listMounts = ({ volumes = [] }: Service) =>
   volumes.filter((volume) => volume.type === "bind" && !isConfigMount(volume));
 
-/** A single mounted file is configuration, and has no tracked files in it. */
-export const mountsSource = (service: Service): boolean =>
-  listMounts(service).some(({ source }) => hasTrackedFiles(source!));
+/** A single mounted file is configuration, and has no tracked files in it. Without git, only the working directory counts. */
+export function mountsSource(service: Service): boolean {
+  const mounts = listMounts(service);
+  if (mounts.length === 0) return false;
+  const { instructions } = parseDockerfile(service.build ? readDockerfileOf(service.build) : "");
+  const workdir = instructions.findLast(({ name }) => name === "WORKDIR")?.words[0];
+  return mounts.some(({ source, target }) => target === workdir || hasTrackedFiles(source!));
+}
 
 /** Whether each service that has the file in its build context runs the mounted one. In doubt, it does not. */
 export function isMountedSource(file: string, services: Service[]): boolean {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isMountedSource } from "../../../../hosting/release/mountedSource";
+import { isMountedSource, mountsSource } from "../../../../hosting/release/mountedSource";
 
 const context = mkdtempSync(join(tmpdir(), "mounted-source-"));
 afterAll(() => rmSync(context, { recursive: true }));
@@ -34,4 +34,12 @@ test("a file that another service runs from its image is no mounted source", () 
   writeFileSync(join(context, "Dockerfile"), `FROM x\n${IN_APP}\n`);
   const services = [toService(".:/app"), toService()];
   expect(isMountedSource(join(context, "app.py"), services)).toBe(false);
+});
+
+test.each([
+  [".:/app", true],
+  ["uploads:/app/uploads", false],
+])("without git, the mount %s has source code: %s", (mount, expected) => {
+  writeFileSync(join(context, "Dockerfile"), `FROM x\n${IN_APP}\n`);
+  expect(mountsSource(toService(mount))).toBe(expected);
 });

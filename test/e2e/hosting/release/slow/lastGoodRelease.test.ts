@@ -168,6 +168,14 @@ describe("a site that mounts its source and a SQLite file", () => {
       expect(await site.startTimeOf("s1")).toBe(startTime);
     });
 
+    test.step("such a release without git, rollback changes nothing either", async () => {
+      await site.run("mv .git ../git");
+      site.edit("app/server.py", /$/, "# A third version.\n");
+      await site.type(UP);
+      expect(await site.fail(ROLLBACK)).toMatch(/mounted source: \S*app\/server\.py/);
+      await site.run("mv ../git .git");
+    });
+
     test.step("a release of packages, rollback restores the image", async () => {
       site.write({ "app/requirements.txt": "django" });
       expect(await site.type(UP, ROLLBACK)).toContain("Rolled back");
