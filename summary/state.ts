@@ -33,5 +33,8 @@ export function isRecordedAsStopped(recorded: StackState, containerName: string)
 const listStored = createLookup<{ Summary: { __sources?: RecordedSources } }>();
 
 /** @returns undefined before the first update, and for older states */
-export const findRecordedSources = (state: StackState): RecordedSources | undefined =>
-  listStored(state, "Summary")[0]?.__sources;
+export function findRecordedSources(state: StackState): RecordedSources | undefined {
+  const sources = listStored(state, "Summary")[0]?.__sources;
+  // After a failure with `--continue-on-error`, Pulumi stores a placeholder instead.
+  return sources?.settings && sources;
+}

@@ -147,12 +147,14 @@ scenario("a site of version 0.6.0", (test) => {
 
   test.step("the upgrade changes no service", async () => {
     await install("723147b1");
+    // That release publishes these ports by default, and closing them would replace the node.
+    site.configure({ adminPort: 0, nodePorts: 0 });
     await site.type(UP);
     await install();
     const preview = await site.type(PREVIEW);
     expect(preview.match(/(Replaces|Changed:) .*/g)).toEqual([
       "Replaces the balancer and ha-relay.",
-      "Changed: scaling-lab's image ha.",
+      "Changed: scaling-lab's image ha and scaling-lab's image webapp.",
     ]);
     expect(preview).not.toMatch(/:Compose(?!Relay)|old content/);
   });
