@@ -41,6 +41,7 @@ export const RELEASES = [
   "41b39924",
   "723147b1",
   "e1695f1b",
+  "9f0a6862",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
