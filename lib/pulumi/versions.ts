@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 
 /** The CLI that `npx pulumi` installs; as in tools/offline/pulumi-cli/go.mod. */
-export const TESTED_CLI = "3.251.0";
+export const TESTED_CLI = "3.281.0";
 /** As in package-lock.json. */
 export const TESTED_SDK = "3.280.0";
 /** In older CLIs, a hook that fails after a resource's creation is only a warning. */

@@ -31,8 +31,6 @@ const FILES = [
   // The links in node_modules/.bin.
   "tools/pulumi/bin/pulumi",
   "tools/pulumi/bin/scaling-lab",
-  // Compiled fallback CLIs.
-  "tools/launcher/languageHost.ts",
   // `review` of another version recognizes by this file that the plugins have a dry-run mode.
   "lib/engine/pretend.ts",
 ];

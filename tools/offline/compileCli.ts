@@ -32,6 +32,7 @@ export async function compileCli(cwd: string): Promise<void> {
   // Without `-e`, Go would stop at the packages that are missing in the empty modules.
   await run(["go", "mod", "vendor", "-e"], { cwd });
   stubCloudPackages(join(cwd, "vendor"));
+  addKeyCache(join(cwd, "vendor", PULUMI, "pkg/v3/secrets/passphrase"));
   await build("-o", "bin/", `${PULUMI}/pkg/v3/cmd/pulumi`);
   const host = "pulumi-language-nodejs";
   cpSync(join(MODULE, host), join(cwd, "bin", host));
@@ -64,4 +65,11 @@ function stubCloudPackages(vendor: string): void {
     for (const name of readdirSync(folder)) if (name.endsWith(".go")) rmSync(join(folder, name));
     cpSync(join(small, file), join(vendor, file));
   }
+}
+
+/** A stub cannot replace the package that derives keys, because that is in Go's standard library. */
+function addKeyCache(folder: string): void {
+  const file = join(folder, "kdf.go");
+  writeFileSync(file, readFileSync(file, "utf8").replace('"crypto/pbkdf2"', ""));
+  cpSync(join(MODULE, "keyCache.go"), join(folder, "keyCache.go"));
 }

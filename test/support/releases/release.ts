@@ -75,9 +75,20 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
   if (NEED_CURRENT_LAUNCHER.includes(version)) {
     const launcher = `exec "${join(lab.folder, "tools/pulumi/bin/pulumi")}" "$@"`;
     writeScript(join(folder, "tools/pulumi/pulumi"), launcher);
+  } else {
+    installFirstCli();
   }
   if (version === RELEASES[0]) addCommands(folder);
   return released;
+}
+
+/** The releases up to this one share Pulumi 3.251 in the user's cache, and the older ones take much longer to compile it. */
+const LAST_WITH_FIRST_CLI = "9f0a6862";
+
+function installFirstCli(): void {
+  const cwd = dirname(installPackages(LAST_WITH_FIRST_CLI));
+  const args = ["--require", "./typescript.cjs", "tools/setup/pulumiCli.ts"];
+  execFileSync("node", args, { cwd, stdio: "pipe" });
 }
 
 function writeScript(path: string, text: string): void {
