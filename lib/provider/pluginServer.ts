@@ -8,7 +8,6 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
-import { EngineClient } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { LogRequest } from "@pulumi/pulumi/proto/engine_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
@@ -23,6 +22,7 @@ import { nameArguments } from "../settings/siteArguments";
 import { upgradeInputs } from "../state/upgradeState";
 import { findSiteType } from "../state/userResources";
 import { diffTriggers } from "./diff";
+import { connectEngineLog } from "./engineLog";
 import { CodedError, formatFailureCode } from "./failureCode";
 import { ACTION, pack, parseUrn, SEVERITIES, toDiffResponse, unpack } from "./protocol";
 import {
@@ -71,7 +71,7 @@ async function serve(
   { version, resources, functions = {}, refuse }: ServerOptions,
   engine: string,
 ): Promise<RunningPlugin> {
-  const pulumi = new EngineClient(engine, grpc.credentials.createInsecure());
+  const sendLog = connectEngineLog(engine);
   const cancellation = new AbortController();
   setMaxListeners(0, cancellation.signal);
   const calls = new Set<Promise<unknown>>();
@@ -98,7 +98,7 @@ async function serve(
           const failure = { code: grpc.status.FAILED_PRECONDITION, details: error.message };
           // `pulumi up --debug` shows where the error comes from.
           const entry = new LogRequest().setMessage(error.stack ?? error.message);
-          pulumi.log(entry.setSeverity(SEVERITIES.debug), () => callback(failure));
+          void sendLog(entry.setSeverity(SEVERITIES.debug)).then(() => callback(failure));
         },
       );
       calls.add(settled);
@@ -124,9 +124,7 @@ async function serve(
           .setMessage(formatMessage(message))
           .setUrn(urn)
           .setEphemeral(ephemeral);
-        messages = messages.then(
-          () => new Promise((resolve) => pulumi.log(entry, () => resolve())),
-        );
+        messages = messages.then(() => sendLog(entry));
       };
     const log = logAt(call.urn);
     // A message without a URN belongs to the stack.

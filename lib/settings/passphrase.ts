@@ -21,9 +21,12 @@ export function hasPublicPassphrase(
   { encryptionsalt }: StackFile,
   env: NodeJS.ProcessEnv,
 ): boolean {
+  const supplied = readPassphrase(env);
   // Pulumi itself refuses a passphrase that does not match, which saves deriving the key here.
-  if (encryptionsalt === undefined || readPassphrase(env)) return false;
-  return encryptionsalt === PUBLIC_SALT || matchesPassphrase(encryptionsalt, "");
+  if (encryptionsalt === undefined || supplied) return false;
+  if (encryptionsalt === PUBLIC_SALT) return true;
+  // For the same reason, a salt in an unknown format is that of the supplied passphrase.
+  return matchesPassphrase(encryptionsalt, "") ?? supplied === "";
 }
 
 /** @returns undefined if the user has typed it at Pulumi's prompt */

@@ -80,7 +80,7 @@ export function buildPassphraseEnv({ isLocal, passphraseFile }: Backend): NodeJS
 /**
  * Finds the stack for a command without `--stack`, and the variables that make the CLI use it.
  *
- * @param folder the project folder, spelled as Pulumi sees it
+ * @param folder the project folder as the user typed it
  */
 export function findSelection(
   { isNew, plainUrl, url }: Backend,
@@ -89,7 +89,7 @@ export function findSelection(
   if (process.env.PULUMI_STACK) return { stack: process.env.PULUMI_STACK };
   if (isNew) return { stack: FIRST_STACK, env: { PULUMI_STACK: FIRST_STACK } };
   const stack = readSelectedStack(folder, [url, plainUrl]) ?? FIRST_STACK;
-  // This CLI misses a per-backend selection if it is older than plain `pulumi`, or if the URL is spelled differently.
-  const isMissed = stack !== readSelectedStack(folder, []);
+  // The CLI misses the selection of plain `pulumi`, which spells the backend's URL differently.
+  const isMissed = stack !== readSelectedStack(folder, [url]);
   return isMissed ? { stack, env: { PULUMI_STACK: stack } } : { stack };
 }

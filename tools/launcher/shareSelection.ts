@@ -6,7 +6,7 @@ import { replaceUserFile } from "../stack/replaceUserFile";
  * to one spelling of the backend's URL, and the launcher's differs from the one in Pulumi.yaml. This stores the
  * selection in the older form, which applies to every spelling.
  *
- * @param folder the project folder, spelled as Pulumi saw it
+ * @param folder the project folder as the user typed it
  */
 export function shareSelection(folder: string, backend: string, plainBackend: string): void {
   const file = findWorkspaceFile(folder);

@@ -27,7 +27,7 @@ function findStack(command: string[], project: string, backend: string): string 
   const options = { stack: { type: "string", short: "s" } } as const;
   const { stack } = parseArgs({ args: command, options, strict: false }).values;
   if (typeof stack === "string") return stack;
-  // Pulumi uses the folder's path as the shell spells it, with symlinks unresolved.
+  // Older versions of Pulumi use the folder's path as the shell spells it, with symlinks unresolved.
   const shellPath = findProjectFolder(process.env.PWD ?? project) ?? project;
   const selectedIn = (folder: string) => readSelectedStack(folder, [backend]);
   return process.env.PULUMI_STACK || selectedIn(shellPath) || selectedIn(project);

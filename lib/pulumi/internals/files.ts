@@ -1,6 +1,6 @@
 /** The files of Pulumi's CLI and of its local backend, for when no CLI can be asked. docs/architecture.md gives the reasons. */
 import { createHash } from "node:crypto";
-import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import { explainChangedInternal } from "./changed";
@@ -17,15 +17,20 @@ interface WorkspaceFile {
 }
 
 /**
- * The path of a project's workspace file; undefined if no stack is selected.
+ * The path of a project's workspace file; undefined if no stack is selected. Its name contains a hash of the path of
+ * Pulumi.yaml. Since Pulumi 3.268 that is the real path, and the file for the typed path counts only without the other.
  *
- * @param folder the project folder, spelled as Pulumi saw it: the file's name contains a hash of this path
+ * @param folder the project folder as the user typed it, with symbolic links
  */
 export function findWorkspaceFile(folder: string): string | undefined {
-  const hash = createHash("sha1").update(join(folder, "Pulumi.yaml")).digest("hex");
   const workspaces = join(pulumiHome, "workspaces");
   const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
-  const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
+  const findFileOf = (path: string) => {
+    const hash = createHash("sha1").update(path).digest("hex");
+    return files.find((name) => name.endsWith(`-${hash}-workspace.json`));
+  };
+  const typed = join(folder, "Pulumi.yaml");
+  const file = findFileOf(existsSync(typed) ? realpathSync(typed) : typed) ?? findFileOf(typed);
   return file === undefined ? undefined : join(workspaces, file);
 }
 

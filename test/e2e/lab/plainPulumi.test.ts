@@ -109,6 +109,23 @@ describe("Pulumi's internals", () => {
     expect(basename(readSelectedStack(lab.folder, [url!])!)).toBe(lab.stack);
   });
 
+  test("in a linked folder, `pulumi` and `npx pulumi` see each other's selection", async () => {
+    const launcher = "tools/pulumi/bin/pulumi";
+    const inLink = (command: string) => run(lab, `ln -sfn "$PWD" link && cd link && ${command}`);
+    const readSelection = async (cli: string) => (await inLink(`${cli} stack --show-name`)).trim();
+    try {
+      await inLink("pulumi stack init second");
+      expect(await readSelection(launcher)).toBe("second");
+      await inLink(`${launcher} stack select ${lab.stack}`);
+      expect([await readSelection("pulumi"), await readSelection(launcher)]).toEqual([
+        lab.stack,
+        lab.stack,
+      ]);
+    } finally {
+      await run(lab, `rm link && pulumi stack select ${lab.stack} && pulumi stack rm second --yes`);
+    }
+  });
+
   test("the credentials file has the login", async () => {
     const folder = join(lab.folder, "login");
     await run(

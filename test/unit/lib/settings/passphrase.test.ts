@@ -7,6 +7,16 @@ const EMPTY = {
 const MINE = {
   encryptionsalt: "v1:YjIIPLXvouc=:v1:LUuQm+HxwXnPRU8d:bZdmal8CxIyT9kjOAY12voHnrPwEHA==",
 };
+/** The same with Argon2id, which Pulumi 3.281 reads. */
+const EMPTY_V2 = {
+  encryptionsalt:
+    "v2:aqqLxa5PXWqoeNHR9RJv9A==:v1:qDh+Fjgu7YwcrjuT:hoo67EzcWoYUT1e2pLWn8qHQFY7SPg==",
+};
+const MINE_V2 = {
+  encryptionsalt:
+    "v2:pfiNNbuvhscUXCYVoHeXBw==:v1:HriCxDjHjSIX/ZYg:7mbwStHs4Kbv+mzmD5Cu5G98i2LGRw==",
+};
+const UNKNOWN = { encryptionsalt: "v3:c2FsdA==" };
 
 test.each([
   ["the clone's salt, with Enter at the prompt", { encryptionsalt: PUBLIC_SALT }, {}, true],
@@ -16,6 +26,10 @@ test.each([
   ["a passphrase of the user", MINE, { PULUMI_CONFIG_PASSPHRASE: "mine" }, false],
   ["a passphrase from the prompt", MINE, {}, false],
   ["a colleague's passphrase that is missing here", MINE, { PULUMI_CONFIG_PASSPHRASE: "" }, false],
+  ["Argon2id, with Enter at the prompt", EMPTY_V2, {}, true],
+  ["Argon2id and a passphrase from the prompt", MINE_V2, {}, false],
+  ["an unknown format and the empty passphrase", UNKNOWN, { PULUMI_CONFIG_PASSPHRASE: "" }, true],
+  ["an unknown format and another one", UNKNOWN, { PULUMI_CONFIG_PASSPHRASE: "mine" }, false],
   [
     "a key service",
     { secretsprovider: "awskms://alias/a" },
