@@ -1,8 +1,8 @@
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
 import type { Version } from "../lib/settings/version";
 import { LabResource, siteNameOf, type Args } from "../lib/site/labResource";
-import { readCommit } from "../lib/state/commits";
+import { CommitReader } from "../lib/state/commits";
 import type { SourceFolder } from "../lib/state/fileSources";
 import type { ManualNodesInputs } from "../resources/manualNodes";
 import type { ReleaseInputs } from "../rollout/resources/release";
@@ -49,7 +49,7 @@ export function recordRelease(
     __imageName: imageName,
     __built: built,
     __changes: changes,
-    __checkedOut: siteNameOf(opts.parent) ? undefined : listCheckedOut(args.sources),
+    __checkedOut: siteNameOf(opts.parent) ? undefined : findCheckedOut(args.sources),
   };
 
   // `Release` remembers the versions that have served, for `rollback`. A site inside a user's Pulumi program gets no
@@ -71,11 +71,17 @@ export function recordRelease(
   return last;
 }
 
-function listCheckedOut(sources: ImageSource[] = []) {
-  const checkedOut = sources.flatMap(({ folders, image }) => {
-    const commit = readCommit(folders);
+/** A preview neither shows nor compares the commits, so it does not ask git. */
+const findCheckedOut = (sources: ImageSource[] = []) =>
+  pulumi.runtime.isDryRun() ? (pulumi.unknown as never) : listCheckedOut(sources);
+
+async function listCheckedOut(sources: ImageSource[]) {
+  const commits = new CommitReader();
+  const read = sources.map(async ({ folders, image }) => {
+    const commit = await commits.read(folders);
     return commit ? [{ image, commit }] : [];
   });
+  const checkedOut = (await Promise.all(read)).flat();
   return checkedOut.length > 0 ? checkedOut : undefined;
 }
 

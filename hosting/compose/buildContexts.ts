@@ -38,6 +38,7 @@ export function readExtraIgnored(files: BuildFiles): Ignored {
   const own = readIgnored({ folder: files.folder, dockerfile: "/dev/null" });
   const ofDockerfile = readIgnored(files);
   return {
+    key: JSON.stringify([own.key, ofDockerfile.key]),
     has: (path) => own.has(path) || (ofDockerfile.has(path) && isToolFile(files.folder, path)),
     hasExceptions: (folder) => (own.has(folder) ? own : ofDockerfile).hasExceptions(folder),
   };

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { pullAgain } from "../../lib/engine/baseImages";
-import { digestFiles, listEntries } from "../../lib/engine/buildFiles";
+import { ContextReader, listEntries } from "../../lib/engine/buildFiles";
 import { connectDocker } from "../../lib/engine/connect";
 import { readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
@@ -36,16 +36,22 @@ export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> 
 
 const PARTS = ["build", "imageName", "platform", "bases", "files", "secrets"] as const;
 
-export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string }> = {
+/**
+ * @param contexts that of one update. Services often share a build context. If a file changes after it was read, the next
+ *   update builds the image again.
+ */
+export const defineComposeImage = (
+  contexts = new ContextReader(),
+): ResourceType<ComposeImageInputs, { repoDigest: string }> => ({
   check(news, olds) {
     if (news.__isFrozen) return { ...news, files: olds?.files };
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
     // The folder is relative because the digest of a symbolic link includes its path.
     const toFiles = (folder: string) => ({ folder: relative("", folder) || ".", dockerfile: file });
-    const files = existsSync(context) ? [digestFiles(toFiles(context))] : [];
+    const files = existsSync(context) ? [contexts.digest(toFiles(context))] : [];
     for (const folder of Object.values(build.additional_contexts ?? {}).filter(existsSync)) {
-      files.push(digestExtraContext(toFiles(folder), olds?.files?.[files.length]));
+      files.push(digestExtraContext(contexts, toFiles(folder), olds?.files?.[files.length]));
     }
     return { ...news, files };
   },
@@ -68,21 +74,20 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
   apply: build,
 
   // No `delete`: other stacks and containers can use the image.
-};
+});
 
 /**
  * Older states have a digest for which the Dockerfile's ignore file chose the files. That digest stays while it is
  * current and covers every file of the context, so that an upgrade builds nothing.
  */
-function digestExtraContext(files: BuildFiles, recorded?: string): string {
+function digestExtraContext(contexts: ContextReader, files: BuildFiles, recorded?: string): string {
   const ignored = readExtraIgnored(files);
-  const digest = digestFiles(files, ignored);
+  const digest = contexts.digest(files, ignored);
   if (recorded === undefined || recorded === digest) return digest;
   const olderIgnored = readIgnored(files);
-  const isCovered = [...listEntries(files, "", ignored)].every(
-    ({ path }) => !olderIgnored.has(path),
-  );
-  return isCovered && digestFiles(files, olderIgnored) === recorded ? recorded : digest;
+  if (contexts.digest(files, olderIgnored) !== recorded) return digest;
+  const isCovered = listEntries(files, "", ignored).every(({ path }) => !olderIgnored.has(path));
+  return isCovered ? recorded : digest;
 }
 
 /** The inputs as every clone of the project has them. Those from the Docker provider have no folder. */

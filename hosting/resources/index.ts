@@ -1,5 +1,5 @@
 /** The resource types of the `lab` provider that only hosting uses. */
-import { composeImage } from "./composeImage";
+import { defineComposeImage } from "./composeImage";
 import { composeNode } from "./composeNode";
 import { composeOutcome } from "./composeOutcome";
 import { composeProject } from "./composeProject";
@@ -10,8 +10,8 @@ import { imageVolumes } from "./imageVolumes";
 import { sharedProxyResource } from "./sharedProxy";
 import { siteImage } from "./siteImage";
 
-export const HOSTING_RESOURCES = {
-  "lab:index:ComposeImage": composeImage,
+export const defineHostingResources = () => ({
+  "lab:index:ComposeImage": defineComposeImage(),
   "lab:index:ComposeNode": composeNode,
   "lab:index:ComposeOutcome": composeOutcome,
   "lab:index:ComposeProject": composeProject,
@@ -23,4 +23,4 @@ export const HOSTING_RESOURCES = {
   "lab:index:FormerSite": {},
   "lab:index:ImageVolumes": imageVolumes,
   "lab:index:SiteImage": siteImage,
-};
+});

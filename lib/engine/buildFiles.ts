@@ -12,7 +12,7 @@ import {
   type Stats,
 } from "node:fs";
 import { isAbsolute, join, relative } from "node:path";
-import { readIgnored, type BuildFiles } from "./dockerignore";
+import { keyOfContext, readIgnored, type BuildFiles, type Ignored } from "./dockerignore";
 import { ifAccessible } from "./errors";
 
 export interface Entry {
@@ -56,20 +56,37 @@ function formatMode(stats: Stats): string {
   return (flags.join("") || "-") + permissions.join("");
 }
 
-/**
- * Computes the same digest as the official provider, so that switching providers does not rebuild the images. The
- * exception is a context with a dangling link; see {@link digestIfLinkDangles}.
- */
-export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): string {
-  const digest = createHash("sha256");
-  const add = (name: string, content: Buffer) => digest.update(name).update(content).update("\0");
-  add("Dockerfile----------", digestFile(files.dockerfile));
-  for (const { path, source, stats } of listEntries(files, "", ignored)) {
-    const text = stats.isSymbolicLink() ? followLink(source) : "";
-    add(path + formatMode(stats), stats.isFile() ? digestFile(source) : digestText(text));
+/** Digests build contexts. It reads each file only once, however many builds share it, so it misses later edits. */
+export class ContextReader {
+  private readonly contexts = new Map<string, Buffer>();
+  private readonly contents = new Map<string, Buffer>();
+
+  /**
+   * Computes the same digest as the official provider, so that switching providers does not rebuild the images. The
+   * exception is a context with a dangling link; see {@link digestIfLinkDangles}.
+   */
+  digest(files: BuildFiles, ignored = readIgnored(files)): string {
+    const dockerfile = formatRecord("Dockerfile----------", digestFile(files.dockerfile));
+    const context = this.contexts.getOrInsertComputed(keyOfContext(files, ignored), () =>
+      Buffer.concat(Array.from(listEntries(files, "", ignored), (entry) => this.read(entry))),
+    );
+    return createHash("sha256").update(dockerfile).update(context).digest("hex");
   }
-  return digest.digest("hex");
+
+  private read({ path, source, stats }: Entry): Buffer {
+    const content = stats.isFile()
+      ? this.contents.getOrInsertComputed(source, digestFile)
+      : digestText(stats.isSymbolicLink() ? followLink(source) : "");
+    return formatRecord(path + formatMode(stats), content);
+  }
 }
+
+const formatRecord = (name: string, content: Buffer) =>
+  Buffer.concat([Buffer.from(name), content, Buffer.of(0)]);
+
+/** The digest of one build context, as it is now. */
+export const digestFiles = (files: BuildFiles, ignored?: Ignored): string =>
+  new ContextReader().digest(files, ignored);
 
 /**
  * At a dangling symbolic link, the official provider's digest skips the rest of the link's folder, so it misses edits.

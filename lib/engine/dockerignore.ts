@@ -16,11 +16,16 @@ export const findIgnoreFile = ({ folder, dockerfile }: BuildFiles): string =>
   [`${dockerfile}.dockerignore`].find(existsSync) ?? join(folder, ".dockerignore");
 
 export interface Ignored {
+  /** Equal for two builds of one folder only if they ignore the same files. */
+  key: string;
   /** Whether a path in the build context is excluded, directly or through a parent folder. */
   has(path: string): boolean;
   /** Whether an excluded folder can contain files that a `!` pattern includes again. */
   hasExceptions(folder: string): boolean;
 }
+
+/** Equal for the builds that have the same files, apart from the Dockerfile. */
+export const keyOfContext = ({ folder }: BuildFiles, { key }: Ignored) => `${folder}\0${key}`;
 
 /** @throws with the file and the invalid pattern */
 export function readIgnored(files: BuildFiles): Ignored {
@@ -40,6 +45,7 @@ export function readIgnored(files: BuildFiles): Ignored {
   }
   const exceptions = [...text.matchAll(/^\s*!\s*(?:\.?\/)?([^*?[\\\r\n]*)/gm)];
   return {
+    key: text,
     has: (path) => rules.ignores(path),
     hasExceptions: (folder) =>
       exceptions.some(

@@ -29,7 +29,7 @@ export const isStray = (path: string): boolean =>
   path.split(sep).some((name) => STRAY_NAME.test(name));
 
 /** Stray files as the ignore rules of a build context. */
-export const STRAY: Ignored = { has: isStray, hasExceptions: () => false };
+export const STRAY: Ignored = { key: "stray", has: isStray, hasExceptions: () => false };
 
 /** The first bytes of the files `._NAME` that macOS writes. */
 const APPLE_DOUBLE = "00051607";

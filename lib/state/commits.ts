@@ -1,7 +1,8 @@
 /** The git commits from which the images of a site were built. They name the versions for people. */
-import { spawnSync } from "node:child_process";
 import { posix, relative } from "node:path";
 import { readIgnored } from "../engine/dockerignore";
+import { ignoreErrors, ignoreInaccessible, ProgramFailed } from "../engine/errors";
+import { spawnAsync } from "../engine/spawnAsync";
 import type { SourceFolder } from "./fileSources";
 
 export interface Commit {
@@ -27,42 +28,55 @@ const MAX_SUBJECT_LENGTH = 200;
 export const nameCommit = ({ hash, isDirty }: Commit, image: string): string =>
   isDirty ? `${hash}-dirty-${image.split(":").at(-1)!.slice(0, 4)}` : hash;
 
-/** @returns undefined if git fails, or is not installed */
-function queryGit(folder: string, ...args: string[]): string | undefined {
-  const options = { cwd: folder, encoding: "utf8", maxBuffer: Infinity } as const;
-  const flags = ["--no-optional-locks", "--literal-pathspecs"];
-  const { status, stdout } = spawnSync("git", [...flags, ...args], options);
-  return status === 0 ? stdout : undefined;
-}
+/** Reads the commits of images. It asks git each question once, because many services can share a folder. */
+export class CommitReader {
+  private readonly outputs = new Map<string, Promise<string | undefined>>();
 
-/**
- * The commit that is checked out in the first folder, which need not be in the same repository as the Pulumi project.
- *
- * @param folders the files of one image
- * @returns undefined unless git tracks files in that folder
- */
-export function readCommit(folders: SourceFolder[]): Commit | undefined {
-  const folder = folders[0]?.folder;
-  if (folder === undefined || !queryGit(folder, "ls-tree", "--name-only", "HEAD")) return undefined;
-  const line = queryGit(folder, "log", "-1", "--no-show-signature", "--format=%h %s") ?? "";
-  const [, hash, text] = /^([0-9a-f]+) (.*)/s.exec(line) ?? [];
-  if (!hash) return undefined;
-  const characters = [...text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ").trim()];
-  const subject = characters.slice(0, MAX_SUBJECT_LENGTH).join("");
-  return { hash, subject, ...(folders.some(hasUncommittedChanges) && { isDirty: true }) };
-}
+  /**
+   * The commit that is checked out in the first folder, which need not be in the same repository as the Pulumi project.
+   *
+   * @param folders the files of one image
+   * @returns undefined unless git tracks files in that folder
+   */
+  async read(folders: SourceFolder[]): Promise<Commit | undefined> {
+    const folder = folders[0]?.folder;
+    if (folder === undefined || !(await this.query(folder, "ls-tree", "--name-only", "HEAD"))) {
+      return undefined;
+    }
+    const line = await this.query(folder, "log", "-1", "--no-show-signature", "--format=%h %s");
+    const [, hash, text] = /^([0-9a-f]+) (.*)/s.exec(line ?? "") ?? [];
+    if (!hash) return undefined;
+    const characters = [...text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, " ").trim()];
+    const subject = characters.slice(0, MAX_SUBJECT_LENGTH).join("");
+    const changes = await Promise.all(folders.map((source) => this.hasUncommittedChanges(source)));
+    return { hash, subject, ...(changes.includes(true) && { isDirty: true }) };
+  }
 
-/** Only the files of the build count, so that `pulumi config set` in the same repository marks no version. */
-function hasUncommittedChanges(source: SourceFolder): boolean {
-  const { folder, ignored = readIgnored(source) } = source;
-  const dockerfile = relative(folder, source.dockerfile);
-  const prefix = queryGit(folder, "rev-parse", "--show-prefix")?.trimEnd() ?? "";
-  const options = ["--porcelain", "-z", "--no-renames", "--untracked-files=all"];
-  const status = queryGit(folder, "status", ...options, "--", ".", dockerfile) ?? "";
-  // Each entry has two letters and a space before its path, which is relative to the root of the repository.
-  return status
-    .split("\0")
-    .filter(Boolean)
-    .map((entry) => posix.relative(`/${prefix}`, `/${entry.slice(3)}`))
-    .some((path) => path === dockerfile || !ignored.has(path));
+  /** Only the files of the build count, so that `pulumi config set` in the same repository marks no version. */
+  private async hasUncommittedChanges(source: SourceFolder): Promise<boolean> {
+    const { folder, ignored = readIgnored(source) } = source;
+    const dockerfile = relative(folder, source.dockerfile);
+    const paths = dockerfile.startsWith("../") ? [".", dockerfile] : ["."];
+    const options = ["--porcelain", "-z", "--no-renames", "--untracked-files=all"];
+    const [prefix = "", status = ""] = await Promise.all([
+      this.query(folder, "rev-parse", "--show-prefix"),
+      this.query(folder, "status", ...options, "--", ...paths),
+    ]);
+    // Each entry has two letters and a space before its path, which is relative to the root of the repository.
+    return status
+      .split("\0")
+      .filter(Boolean)
+      .map((entry) => posix.relative(`/${prefix.trimEnd()}`, `/${entry.slice(3)}`))
+      .some((path) => path === dockerfile || !ignored.has(path));
+  }
+
+  /** @returns undefined if git fails, or is not installed */
+  private query(folder: string, ...args: string[]): Promise<string | undefined> {
+    const command = ["git", "--no-optional-locks", "--literal-pathspecs", ...args];
+    return this.outputs.getOrInsertComputed([folder, ...args].join("\0"), () =>
+      spawnAsync(command, { cwd: folder, detached: false })
+        .catch(ignoreErrors(ProgramFailed))
+        .catch(ignoreInaccessible),
+    );
+  }
 }

@@ -2,7 +2,7 @@
 import { existsSync, readlinkSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import { digestFile, listEntries, type Entry } from "../engine/buildFiles";
-import type { BuildFiles, Ignored } from "../engine/dockerignore";
+import { keyOfContext, readIgnored, type BuildFiles, type Ignored } from "../engine/dockerignore";
 import { digestValue, listDifferentKeys } from "./digests";
 
 export interface SourceFolder extends BuildFiles {
@@ -28,14 +28,8 @@ const MAX_DIGESTS = 500;
 const MAX_DEPTH = 8;
 
 /** By name. Services often share a build context, each with its own Dockerfile and ignore file. */
-function groupByName(folders: SourceFolder[]): Map<string, SourceFolder[]> {
-  const groups = new Map<string, SourceFolder[]>();
-  for (const folder of folders) {
-    const name = folder.name ?? folder.folder;
-    groups.set(name, [...(groups.get(name) ?? []), folder]);
-  }
-  return groups;
-}
+const groupByName = (folders: SourceFolder[]) =>
+  Map.groupBy(folders, ({ folder, name = folder }) => name);
 
 export function readFileSources(folders: SourceFolder[]): FileSources {
   const sources: FileSources = {};
@@ -68,8 +62,13 @@ export function listChangedFiles(last: FileSources, folders: SourceFolder[]): st
 function digestEachFile(builds: SourceFolder[]): Map<string, string> {
   const files = new Map<string, string>();
   try {
+    const listed = new Set<string>();
     for (const build of builds) {
-      for (const entry of listEntries(build, "", build.ignored)) {
+      const { ignored = readIgnored(build) } = build;
+      const key = keyOfContext(build, ignored);
+      if (listed.has(key)) continue;
+      listed.add(key);
+      for (const entry of listEntries(build, "", ignored)) {
         if (!files.has(entry.path)) files.set(entry.path, digestEntry(entry));
       }
     }

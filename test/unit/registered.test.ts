@@ -18,7 +18,11 @@ import { createTestCertificate } from "../support/data/certificate";
 import { LAB, SWARM_LAB } from "../support/data/labConfig";
 
 // The snapshots must not depend on the commit of this checkout.
-jest.mock("../../lib/state/commits", () => ({ readCommit: () => undefined }));
+jest.mock("../../lib/state/commits", () => ({
+  CommitReader: class {
+    read = async () => undefined;
+  },
+}));
 
 const CHECKOUT = process.cwd();
 const FOLDER = mkdtempSync(join(tmpdir(), "registered-"));

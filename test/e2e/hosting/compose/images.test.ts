@@ -17,7 +17,7 @@ import { PROJECT_LABEL } from "../../../../lib/engine/labels";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { parseStackState } from "../../../../lib/state/stackState";
 import { image as dockerImage } from "../../../../tools/offline/docker-provider/image";
-import { composeImage } from "../../../../hosting/resources/composeImage";
+import { defineComposeImage } from "../../../../hosting/resources/composeImage";
 import { gossipImage } from "../../../../resources/gossipImage";
 import { siteImage } from "../../../../hosting/resources/siteImage";
 import type { Context } from "../../../../lib/provider/resourceType";
@@ -74,7 +74,7 @@ test("the image with the gossip key takes over the tag, and the nodes' image is 
 
 describe("an image that Compose builds", () => {
   async function deploy() {
-    const inputs = await composeImage.check!(
+    const inputs = await defineComposeImage().check!(
       {
         build: { context: folder },
         imageName: NAME,
@@ -84,7 +84,7 @@ describe("an image that Compose builds", () => {
       },
       undefined,
     );
-    return { inputs, outputs: (await composeImage.apply!(inputs, context))! };
+    return { inputs, outputs: (await defineComposeImage().apply!(inputs, context))! };
   }
 
   test("changes only if a file that it contains changes", async () => {
@@ -119,7 +119,7 @@ describe("an image that Compose builds", () => {
 
   test("is rebuilt with the same id after a manual build has taken over its tag", async () => {
     const { inputs, outputs } = await deploy();
-    const diff = () => composeImage.diff!(inputs, inputs, "web", outputs);
+    const diff = () => defineComposeImage().diff!(inputs, inputs, "web", outputs);
     expect(await diff()).toEqual({});
     await loseImage(NAME, outputs.repoDigest);
     expect(await diff()).toEqual({ imageName: "update" });

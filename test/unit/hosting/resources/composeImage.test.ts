@@ -1,9 +1,12 @@
 /** Which edits rebuild an image. e2e/hosting/compose/slow/extraContexts.test.ts compares that with a real build. */
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import fs, { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import { listSourceFolders } from "../../../../hosting/compose/buildContexts";
-import { composeImage, type ComposeImageInputs } from "../../../../hosting/resources/composeImage";
+import {
+  defineComposeImage,
+  type ComposeImageInputs,
+} from "../../../../hosting/resources/composeImage";
 import { digestFiles } from "../../../../lib/engine/buildFiles";
 import { listChangedFiles, readFileSources } from "../../../../lib/state/fileSources";
 
@@ -24,7 +27,7 @@ function write(files: Record<string, string>): void {
   }
 }
 
-const check = async (olds?: ComposeImageInputs) => composeImage.check!(inputs, olds);
+const check = async (olds?: ComposeImageInputs) => defineComposeImage().check!(inputs, olds);
 
 beforeEach(() => {
   folder = realpathSync(mkdtempSync(join(tmpdir(), "extra-context-")));
@@ -90,4 +93,34 @@ test.each([
   expect(upgraded.files!.join() !== files.join()).toBe(isBuilt);
   write({ "library/shared.py": "edited" });
   expect((await check(upgraded)).files).not.toEqual(upgraded.files);
+});
+
+test("services that share a build context read each of its files once", async () => {
+  const ignoreFiles = { "app/c.Dockerfile.dockerignore": "notes.md\n", "app/notes.md": "" };
+  write({
+    "app/a.Dockerfile": "a",
+    "app/b.Dockerfile": "b",
+    "app/c.Dockerfile": "c",
+    ...ignoreFiles,
+  });
+  const services = ["a", "b", "c"].map((name) => ({
+    ...inputs,
+    build: { ...inputs.build!, dockerfile: `${name}.Dockerfile` },
+  }));
+  const alone = await Promise.all(
+    services.map(async (news) => defineComposeImage().check!(news, undefined)),
+  );
+
+  const opened = jest.spyOn(fs, "openSync");
+  const listed = jest.spyOn(fs, "readdirSync");
+  const type = defineComposeImage();
+  expect(await Promise.all(services.map(async (news) => type.check!(news, undefined)))).toEqual(
+    alone,
+  );
+  const count = ({ mock }: jest.SpyInstance, path: string) =>
+    mock.calls.filter(([called]: string[]) => resolve(called) === join(folder, path)).length;
+  expect([count(opened, "app/app.py"), count(opened, "library/shared.py")]).toEqual([1, 1]);
+  // The third service ignores other files.
+  expect(count(listed, "app")).toBe(2);
+  jest.restoreAllMocks();
 });

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { nameCommit, readCommit } from "../../../../lib/state/commits";
+import { CommitReader, nameCommit } from "../../../../lib/state/commits";
 
 let root: string;
 beforeEach(() => {
@@ -39,7 +39,9 @@ function commit(message = "A change"): string {
 }
 
 const read = (name = "my app") =>
-  readCommit([{ folder: join(root, name), dockerfile: join(root, name, "Dockerfile") }]);
+  new CommitReader().read([
+    { folder: join(root, name), dockerfile: join(root, name, "Dockerfile") },
+  ]);
 
 test.each([
   ["my app/main.py", "-dirty-8d4c"],
@@ -48,30 +50,30 @@ test.each([
   ["my app/infra/Pulumi.dev.yaml", ""],
   ["my app/debug.log", ""],
   ["README.md", ""],
-])("after an edit of %s, the name ends with %j", (file, mark) => {
+])("after an edit of %s, the name ends with %j", async (file, mark) => {
   const hash = commit();
   write({ [file]: "edited" });
-  expect(nameCommit(read()!, "sha256:8d4c2053191e")).toBe(hash + mark);
+  expect(nameCommit((await read())!, "sha256:8d4c2053191e")).toBe(hash + mark);
 });
 
-test("a staged change and a deleted file are uncommitted too", () => {
+test("a staged change and a deleted file are uncommitted too", async () => {
   commit();
   git("rm", "--quiet", "my app/main.py");
-  expect(read()!.isDirty).toBe(true);
+  expect((await read())!.isDirty).toBe(true);
 });
 
-test("there is no commit outside of a repository, before the first one, and in a folder that git ignores", () => {
-  expect(read()).toBeUndefined();
+test("there is no commit outside of a repository, before the first one, and in a folder that git ignores", async () => {
+  expect(await read()).toBeUndefined();
   git("init", "--quiet");
-  expect(read()).toBeUndefined();
+  expect(await read()).toBeUndefined();
   commit();
   write({ "node_modules/lab/Dockerfile": "" });
-  expect(read("node_modules/lab")).toBeUndefined();
+  expect(await read("node_modules/lab")).toBeUndefined();
 });
 
-test("a subject cannot control a terminal, and has a limited length", () => {
+test("a subject cannot control a terminal, and has a limited length", async () => {
   commit(`\u001b[2JFix <b>"$HOME"</b> \u202e👍${"a".repeat(500)}\n\nThe reason.`);
-  const { subject } = read()!;
+  const { subject } = (await read())!;
   expect(subject).toMatch(/^\[2JFix <b>"\$HOME"<\/b> {2}👍a+$/u);
   expect([...subject]).toHaveLength(200);
 });

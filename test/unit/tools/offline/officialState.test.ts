@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { container } from "../../../../lib/provider/containers/container";
 import { network, volume } from "../../../../tools/offline/docker-provider/immutable";
-import { composeImage } from "../../../../hosting/resources/composeImage";
+import { defineComposeImage } from "../../../../hosting/resources/composeImage";
 import type { ResourceType } from "../../../../lib/provider/resourceType";
 
 const labels = [{ label: "dynamic-scaling-lab.id", value: "1f" }];
@@ -114,7 +114,7 @@ test.each([
     build: { context: "db", contextDigest: "d1", dockerfile: "db/Dockerfile" },
   };
   const declared = { imageName: "shop-db", build: { context: "/shop/db" }, files: [digest] };
-  const diff = await composeImage.diff!(recorded as never, declared as never);
+  const diff = await defineComposeImage().diff!(recorded as never, declared as never);
   expect(Object.keys(diff).length > 0).toBe(changes);
 });
 
