@@ -26,20 +26,13 @@ export interface ExecResult {
   stderr: string;
 }
 
-/**
- * Runs a command in a running container and waits for it to exit. A failed command does not throw: the result has its
- * exit code.
- *
- * @throws if the container is not running, if the signal aborts or if the connection breaks
- */
-export async function runInContainer(
+/** Starts a command in a running container. The stream has its output, and takes its input. */
+export async function startInContainer(
   container: Docker.Container,
   command: string[],
-  { user, env, folder, privileged, stdin, keepsStdinOpen, onLine, signal }: ExecOptions = {},
-): Promise<ExecResult> {
-  // If stdin closes without any data, the engine can miss that, and the command waits forever. Without an attached
-  // stdin, the command reads an empty input too.
-  const hasInput = Boolean(stdin);
+  hasInput: boolean,
+  { user, env, folder, privileged, signal }: ExecOptions,
+) {
   const exec = await container.exec({
     Cmd: command,
     User: user,
@@ -51,7 +44,25 @@ export async function runInContainer(
     AttachStderr: true,
     abortSignal: signal,
   });
-  const stream = await exec.start({ hijack: true, stdin: hasInput });
+  return { exec, stream: await exec.start({ hijack: true, stdin: hasInput }) };
+}
+
+/**
+ * Runs a command in a running container and waits for it to exit. A failed command does not throw: the result has its
+ * exit code.
+ *
+ * @throws if the container is not running, if the signal aborts or if the connection breaks
+ */
+export async function runInContainer(
+  container: Docker.Container,
+  command: string[],
+  options: ExecOptions = {},
+): Promise<ExecResult> {
+  const { stdin, keepsStdinOpen, onLine, signal } = options;
+  // If stdin closes without any data, the engine can miss that, and the command waits forever. Without an attached
+  // stdin, the command reads an empty input too.
+  const hasInput = Boolean(stdin);
+  const { exec, stream } = await startInContainer(container, command, hasInput, options);
   if (signal) addAbortSignal(signal, stream);
   if (hasInput && keepsStdinOpen) stream.write(stdin);
   else if (hasInput) stream.end(stdin);

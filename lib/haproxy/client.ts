@@ -3,9 +3,8 @@ import type { ControlReply, ControlRequest, RefusalCode } from "./protocol/contr
 import type { WatchReply } from "./protocol/watch";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
+import { Channel, CONFIGURATOR_USER } from "./channel";
 
-const COMMAND = ["configurator", "call"];
-const USER = "haproxy";
 /** Where images/ha/src/pushed.ts stores the balancer's last update. All versions keep the file at this path. */
 export const PUSHED_FILE = "/var/lib/configurator/declaration.json";
 
@@ -42,8 +41,13 @@ export async function callConfigurator(
     else outcome = reply;
   };
   try {
-    const reason = await call(balancer, request, onReply, signal);
-    return outcome ?? { unavailable: reason };
+    const channel = await Channel.take(balancer, signal);
+    const replies = new Replies(onReply);
+    await channel.send(formatRequest(request), replies.take, signal);
+    // Without a response, a part of the request may be left in the channel.
+    if (outcome) channel.keep();
+    else channel.close();
+    return outcome ?? { unavailable: replies.reason };
   } catch (error) {
     signal?.throwIfAborted();
     const { State } = await connectDocker().getContainer(balancer).inspect();
@@ -58,34 +62,39 @@ export async function callConfigurator(
  * @returns why the stream closed
  * @throws Error if there is no such container or no engine, or if the signal aborts
  */
-export const watchConfigurator = (
+export async function watchConfigurator(
   balancer: string,
   onReply: (reply: WatchReply) => void,
   signal: AbortSignal,
-): Promise<string> => call(balancer, { do: "watch" }, onReply, signal);
-
-/** The balancer also treats U+2028 and U+2029 as line ends, and JSON does not escape them. */
-const escapeLineSeparators = (json: string) =>
-  json.replace(/[\u2028\u2029]/g, (separator) => `\\u${separator.charCodeAt(0).toString(16)}`);
-
-/** @returns why the connection closed, for use if there was no response */
-async function call<Reply>(
-  balancer: string,
-  request: ControlRequest,
-  onReply: (reply: Reply) => void,
-  signal?: AbortSignal,
 ): Promise<string> {
-  let runtimeMessage = "";
-  const { stderr } = await runInContainer(connectDocker().getContainer(balancer), COMMAND, {
-    user: USER,
-    stdin: `${escapeLineSeparators(JSON.stringify(request))}\n`,
-    keepsStdinOpen: request.do === "watch",
-    onLine(line) {
-      // If the command could not be started, the line is a message of the container runtime.
-      if (line.startsWith("{")) onReply(JSON.parse(line) as Reply);
-      else runtimeMessage = line;
-    },
+  const replies = new Replies(onReply);
+  const container = connectDocker().getContainer(balancer);
+  const { stderr } = await runInContainer(container, ["configurator", "call"], {
+    user: CONFIGURATOR_USER,
+    stdin: `${formatRequest({ do: "watch" })}\n`,
+    keepsStdinOpen: true,
+    onLine: replies.take,
     signal,
   });
-  return stderr.trim() || runtimeMessage || "the configurator closed the connection";
+  return stderr.trim() || replies.reason;
+}
+
+/** The balancer also treats U+2028 and U+2029 as line ends, and JSON does not escape them. */
+const formatRequest = (request: ControlRequest) =>
+  JSON.stringify(request).replace(
+    /[\u2028\u2029]/g,
+    (separator) => `\\u${separator.charCodeAt(0).toString(16)}`,
+  );
+
+/** Separates the configurator's replies from the errors of the command that carries them. */
+class Replies<Reply> {
+  /** Why the connection closed, for use if there was no response. */
+  reason = "the configurator closed the connection";
+
+  constructor(private readonly onReply: (reply: Reply) => void) {}
+
+  readonly take = (line: string): void => {
+    if (line.startsWith("{")) this.onReply(JSON.parse(line) as Reply);
+    else if (line !== "") this.reason = line;
+  };
 }

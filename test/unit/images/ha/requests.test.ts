@@ -9,21 +9,17 @@ import type { Configurator } from "../../../../images/ha/src/configurator";
 import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
 import { serveRequest } from "../../../../images/ha/src/requests";
 
-jest.mock("../../../../lib/engine/connect", () => ({
-  connectDocker: () => ({ getContainer: (name: string) => name }),
-}));
-
 const lines: string[] = [];
 let reply: (request: { do: string }) => string[];
-jest.mock("../../../../lib/engine/exec", () => ({
-  runInContainer: (
-    _name: string,
-    _command: string[],
-    { stdin, onLine }: { stdin: string; onLine: (line: string) => void },
-  ) => {
-    lines.push(stdin.trimEnd());
-    reply(JSON.parse(stdin) as { do: string }).forEach(onLine);
-    return Promise.resolve({ stderr: "" });
+jest.mock("../../../../lib/haproxy/channel", () => ({
+  Channel: {
+    take: async () => ({
+      async send(request: string, onLine: (line: string) => void) {
+        lines.push(request);
+        reply(JSON.parse(request) as { do: string }).forEach(onLine);
+      },
+      keep: () => undefined,
+    }),
   },
 }));
 
