@@ -5,6 +5,7 @@ import { succeedUnlessHung, UP } from "../../support/lab/hangs";
 import {
   eventually,
   identity,
+  inContainer,
   listContainers,
   listRespondingNodes,
   names,
@@ -40,6 +41,11 @@ test("scaling from 2 to 20 nodes and back loses no request, and leaves no drift"
   });
   expect(lost).toEqual([]);
   expect(await identify()).toEqual(before);
+  // A drained node does not wait after its leave, and must still not look like one that has crashed.
+  await eventually(async () => {
+    const left = await inContainer(lab, "ha", "serf", "members", "-status", "left");
+    expect(left.match(/^s\d+/gm)?.sort()).toEqual(names(20).slice(2).sort());
+  });
   expect((await listContainers(lab)).map(({ name }) => name).sort()).toEqual(kept);
   await expectNoDrift(lab);
 });
