@@ -4,11 +4,10 @@ import { buildImage } from "../lib/engine/build";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { holdImageOf } from "../lib/engine/imageStore";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
-import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
 import type { RecordedNetwork } from "../lib/plan/topology";
-import { isMocked } from "../lib/pulumi/internals/runtime";
 import { awaitOutputs } from "../lib/pulumi/outputs";
+import { changesEngine } from "../lib/site/changesEngine";
 import { explainRename } from "../lib/site/renamedNetwork";
 
 export interface VolumeMount {
@@ -30,8 +29,7 @@ interface Labelled {
  * @param hook occupies one of Pulumi's workers, so it may await only outputs on which its own resource depends
  */
 function beforeCreate<Inputs>(hook: (inputs: Inputs, urn: string) => Promise<void>) {
-  // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
-  if (isReviewDryRun || isMocked()) return undefined;
+  if (!changesEngine()) return undefined;
   // A hook gets secret inputs as outputs.
   const run = async ({ newInputs, urn }: pulumi.ResourceHookArgs) =>
     hook((await awaitOutputs(newInputs)) as Inputs, urn);

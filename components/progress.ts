@@ -1,7 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { reportedElsewhere } from "../lib/engine/errors";
-import { isReviewDryRun } from "../lib/engine/pretend";
-import { isMocked } from "../lib/pulumi/internals/runtime";
+import { changesEngine } from "../lib/site/changesEngine";
 import { FORMAT_VERSION } from "../lib/state/format";
 import { PROGRESS, type ProgressRequest } from "../rollout/inputs";
 
@@ -12,7 +11,7 @@ import { PROGRESS, type ProgressRequest } from "../rollout/inputs";
  * @param config the resource of haproxy.cfg
  */
 export function reportProgress(site: ProgressRequest, config: pulumi.CustomResource): void {
-  if (pulumi.runtime.isDryRun() || isReviewDryRun || isMocked()) return;
+  if (!changesEngine()) return;
   // If the provider does not start, or the update is cancelled, Pulumi reports that.
   const call = (token: string, request: object) =>
     pulumi.runtime.invoke(token, request, { version: FORMAT_VERSION }).catch(reportedElsewhere);

@@ -38,7 +38,7 @@ export async function checkDockerProvider(
 ): Promise<string[]> {
   const engineProblems = await checkSameEngine(parent);
   if (engineProblems.length > 0) return engineProblems;
-  const fallback = await identifyFallback(parent);
+  const fallback = await (parent ? identifyFallback(parent) : identifyDefaultProvider());
   if (writer === "fallback") return fallback ? [] : [WOULD_REPLACE];
   const run = pulumi.runtime.getMonitor()!;
   if (fallback?.reason && !pulumi.runtime.isDryRun() && !warnedRuns.has(run)) {
@@ -51,8 +51,14 @@ export async function checkDockerProvider(
 
 /** Makes Pulumi start the default provider, unless that would connect to another engine. */
 export async function startDockerProvider(): Promise<void> {
-  if ((await checkSameEngine()).length === 0) await identifyFallback();
+  if ((await checkSameEngine()).length === 0) await identifyDefaultProvider();
 }
+
+/** By program run. Pulumi would answer a second request only after it has started the provider `lab`. */
+const defaultProviders = new WeakMap<object, Promise<FallbackIdentity | undefined>>();
+
+const identifyDefaultProvider = () =>
+  defaultProviders.getOrInsertComputed(pulumi.runtime.getMonitor()!, () => identifyFallback());
 
 /**
  * @returns undefined for the official provider

@@ -78,13 +78,15 @@ export const healthOf = (
 
 let compiled: { template: string; render: Handlebars.TemplateDelegate } | undefined;
 
+/** `noEscape`, because haproxy.cfg is not HTML. With `strict`, a misspelt value is an error. */
+export const COMPILE_OPTIONS = { noEscape: true, strict: true };
+
 /** Keeps the last compiled template, because the configurator renders it in each run. */
-function compile(template: string): Handlebars.TemplateDelegate {
-  if (compiled?.template !== template) {
-    // `noEscape`, because haproxy.cfg is not HTML. With `strict`, a misspelt value is an error.
-    const render = Handlebars.compile(template, { noEscape: true, strict: true });
-    compiled = { template, render };
-  }
+export function compile(
+  template: string,
+  build = (text: string) => Handlebars.compile(text, COMPILE_OPTIONS),
+): Handlebars.TemplateDelegate {
+  if (compiled?.template !== template) compiled = { template, render: build(template) };
   return compiled.render;
 }
 

@@ -59,8 +59,17 @@ function readFile(root: string, file: string, parents: string[] = []): Line[] {
   });
 }
 
+let ownLines: readonly Line[] | undefined;
+
+/** @param root the folder of a package. This package's template is read once, so a run uses one version of it. */
+export function readTemplateLines(root?: string): readonly Line[] {
+  if (root !== undefined) return readWithPartials(root);
+  ownLines ??= readWithPartials(join(__dirname, "../.."));
+  return ownLines;
+}
+
 /** A partial with arguments, or within a line, is left to Handlebars, and gets its definition at the end of the text. */
-export function readTemplateLines(root = join(__dirname, "../..")): Line[] {
+function readWithPartials(root: string): Line[] {
   const lines = readFile(root, TEMPLATE);
   const defined = new Set<string>();
   // The loop also visits the lines that it appends.

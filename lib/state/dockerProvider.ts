@@ -17,9 +17,6 @@ export interface FallbackIdentity {
   reason?: string;
 }
 
-/** The environment variable in which plugins/docker-auto passes that reason to the fallback. */
-export const FALLBACK_REASON = "SCALING_LAB_FALLBACK_REASON";
-
 /** The first refresh completes the outputs of an older fallback. The second converts them to the official format. */
 export const SWITCH_TO_OFFICIAL =
   "to use the official provider, run npx pulumi refresh, leave only lab below plugins.providers in Pulumi.yaml, and refresh again";

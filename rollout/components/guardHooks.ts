@@ -5,8 +5,7 @@
  */
 import { AsyncResource } from "node:async_hooks";
 import * as pulumi from "@pulumi/pulumi";
-import { isReviewDryRun } from "../../lib/engine/pretend";
-import { isMocked } from "../../lib/pulumi/internals/runtime";
+import { changesEngine } from "../../lib/site/changesEngine";
 import { FORMAT_VERSION } from "../../lib/state/format";
 import { GUARD, type GuardInputs } from "../inputs";
 
@@ -19,8 +18,7 @@ export function buildGuardHooks(
   buildInputs: () => GuardInputs,
   timeoutSeconds: number,
 ): pulumi.ResourceHookBinding | undefined {
-  // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
-  if (isReviewDryRun || isMocked()) return undefined;
+  if (!changesEngine()) return undefined;
   // An inline program of the Automation API keeps its connection to Pulumi in the async context, which a hook lacks.
   const callProvider = (token: string) =>
     AsyncResource.bind(async ({ id, urn }: pulumi.ResourceHookArgs) => {

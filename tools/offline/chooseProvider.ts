@@ -1,34 +1,27 @@
 /**
- * Chooses the Docker provider for a Pulumi command, and prints the shell commands that start it. A stack that the
+ * Chooses the Docker provider for a Pulumi command, and becomes that provider. A stack that the
  * fallback has created stays with the fallback. Any other stack gets the official provider, if that is installed or can
  * be downloaded, and can build images on this engine.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
 import { reportedElsewhere } from "../../lib/engine/errors";
 import { hasContainerdStore } from "../../lib/engine/imageStore";
-import { FALLBACK_REASON, findStateWriter } from "../../lib/state/dockerProvider";
+import { runPlugin } from "../../lib/provider/pluginServer";
+import { findStateWriter } from "../../lib/state/dockerProvider";
+import { defineFallbackProvider } from "./docker-provider/main";
 import { readLocalState } from "./localState";
 import {
   buildEngineEnv,
   downloadOfficialProvider,
   findOfficialProvider,
 } from "../setup/officialProvider";
-import { quoteForShell } from "../../lib/text/quoteForShell";
-
-const FALLBACK = join(__dirname, "../../plugins/docker/pulumi-resource-docker");
-
-interface ProviderCommand {
-  file: string;
-  env?: Record<string, string>;
-}
 
 /** @param command the command line of the Pulumi CLI */
-async function choose(command: string[]): Promise<ProviderCommand> {
+async function startProvider(command: string[]): Promise<void> {
   const writer = findStateWriter(readLocalState(command));
-  if (writer === "fallback") return { file: FALLBACK };
+  if (writer === "fallback") return fallBack();
   const cli = /^\/.*pulumi$/.test(command[0]) ? command[0] : "pulumi";
   const file = findOfficialProvider() ?? (await downloadOfficialProvider(cli));
   if (!file) {
@@ -40,13 +33,10 @@ async function choose(command: string[]): Promise<ProviderCommand> {
       "with the containerd image store, the official Docker provider needs Docker 28.3 or newer",
     );
   }
-  return { file, env: buildEngineEnv() };
+  process.execve!(file, [file, ...process.argv.slice(2)], { ...process.env, ...buildEngineEnv() });
 }
 
-const fallBack = (reason: string): ProviderCommand => ({
-  file: FALLBACK,
-  env: { [FALLBACK_REASON]: reason },
-});
+const fallBack = (reason?: string) => runPlugin(defineFallbackProvider(reason));
 
 /** On other engines, its builds end with "failed to read downloaded context". */
 async function canBuildWithOfficial(): Promise<boolean> {
@@ -57,21 +47,15 @@ async function canBuildWithOfficial(): Promise<boolean> {
 }
 
 /** The command line of a process. macOS has no /proc, and a small Linux container no `ps`. */
-function readCommand(pid: string): string[] {
+function readCommand(pid: number): string[] {
   const file = `/proc/${pid}/cmdline`;
   if (existsSync(file)) return readFileSync(file, "utf8").split("\0");
-  return execFileSync("ps", ["-o", "args=", "-p", pid], { encoding: "utf8" }).trim().split(" ");
+  return execFileSync("ps", ["-o", "args=", "-p", String(pid)], { encoding: "utf8" })
+    .trim()
+    .split(" ");
 }
 
-async function printStart(pulumiPid: string): Promise<void> {
-  const { file, env = {} } = await choose(readCommand(pulumiPid));
-  for (const [name, value] of Object.entries(env)) {
-    console.log(`export ${name}=${quoteForShell(value)}`);
-  }
-  console.log(`exec ${quoteForShell(file)} "$@"`);
-}
-
-printStart(process.argv[2]).catch(({ message }: Error) => {
+startProvider(readCommand(process.ppid)).catch(({ message }: Error) => {
   console.error(message);
   process.exitCode = 1;
 });

@@ -3,11 +3,7 @@
  * provider's types and properties, with the same inputs and outputs, and refuses the rest.
  */
 import { chooseEndpoint } from "../../../lib/engine/endpoint";
-import {
-  FALLBACK_REASON,
-  IDENTIFY_FALLBACK,
-  readProviderVersion,
-} from "../../../lib/state/dockerProvider";
+import { IDENTIFY_FALLBACK, readProviderVersion } from "../../../lib/state/dockerProvider";
 import { runPlugin, type ServerOptions } from "../../../lib/provider/pluginServer";
 import { unsupported } from "../../../lib/provider/resourceType";
 import { swarmService } from "../../../swarm/resources/service";
@@ -27,10 +23,11 @@ function refuse(_version: string | undefined, _stack: string, settings: { host?:
   return names === "" ? undefined : unsupported(`${names} in docker.Provider`).message;
 }
 
-export const fallbackProvider: ServerOptions = {
+/** @param reason why it stands in for the official provider, if it does */
+export const defineFallbackProvider = (reason?: string): ServerOptions => ({
   version: readProviderVersion(),
   refuse,
-  functions: { [IDENTIFY_FALLBACK]: () => ({ reason: process.env[FALLBACK_REASON] }) },
+  functions: { [IDENTIFY_FALLBACK]: () => ({ reason }) },
   resources: {
     "docker:index/container:Container": container,
     "docker:index/image:Image": image,
@@ -43,6 +40,6 @@ export const fallbackProvider: ServerOptions = {
     "docker:index/tag:Tag": tag,
     "docker:index/volume:Volume": volume,
   },
-};
+});
 
-if (require.main === module) void runPlugin(fallbackProvider);
+if (require.main === module) void runPlugin(defineFallbackProvider());

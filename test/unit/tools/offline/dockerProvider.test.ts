@@ -2,7 +2,7 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { container, toCreateOptions } from "../../../../lib/provider/containers/container";
-import { fallbackProvider } from "../../../../tools/offline/docker-provider/main";
+import { defineFallbackProvider } from "../../../../tools/offline/docker-provider/main";
 import { buildImage, type BuildOptions } from "../../../../lib/engine/build";
 import type { Context } from "../../../../lib/provider/resourceType";
 import { FakeEngine } from "../../../support/mocks/fakeEngine";
@@ -62,7 +62,7 @@ test("a program can declare a container of another kind, such as a database", ()
 
 test("a provider with another engine is refused", () => {
   const refuse = (host: string) =>
-    fallbackProvider.refuse!("5.2.0", "dev", { version: "5.2.0", host });
+    defineFallbackProvider().refuse!("5.2.0", "dev", { version: "5.2.0", host });
   expect(refuse(`${engine.address}x`)).toContain("does not support host");
   expect(refuse(engine.address)).toBe(undefined);
 });
