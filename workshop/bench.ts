@@ -6,6 +6,7 @@ import { spawnAsync } from "../lib/engine/spawnAsync";
 import { imageNames } from "../lib/plan/topology";
 import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
+import { progress } from "../tools/setup/progress";
 import { Stack } from "../tools/stack/stack";
 import { quantile, sendDuring } from "../tools/live/load";
 import { measureBalancerCpu } from "./bench/balancerCpu";
@@ -17,21 +18,21 @@ const ROUNDS = 3;
 const NODES = 10;
 /** Requests per second while a new version replaces the nodes. */
 const REQUEST_RATE = 20;
-/** What is measured, and the target: the highest acceptable ratio of this site's duration to Compose's. */
-const SCENARIOS = {
-  firstDeployment: [`0 → ${NODES} nodes, until all respond`, 0.9],
-  noChange: [`${NODES} nodes, without a change`, 5],
-  scaleUp: [`${NODES} → ${NODES + 1} nodes, without the time of a run that changes nothing`, 0.9],
-} as const;
-/** The same for plain `pulumi`, as ratios to a plain program. */
+/** The jobs with plain `pulumi`. A target is the highest acceptable ratio of this site's duration to a plain program's. */
 const PULUMI_JOBS = [
-  ["preview", "pulumi preview, without a change", 1.35],
-  ["oneMore", "pulumi up --skip-preview, one more node", 1.5],
-  ["oneLess", "pulumi up --skip-preview, one node less", 2],
+  ["preview", "pulumi preview, without a change", 0.8],
+  ["oneMore", "pulumi up --skip-preview, one more node", 1.1],
+  ["oneLess", "pulumi up --skip-preview, one node less", 1.3],
   ["manyMore", `2 → ${MANY_NODES} nodes, until all respond`, 1.25],
-  // The plain program does not drain, so this has no target.
+  // The plain program kills its nodes, and the lab drains and stops them, so this has no target.
   ["manyLess", `${MANY_NODES} → 2 nodes`, undefined],
 ] as const;
+/** These have no target, because Compose runs the images without s6 and Serf, and has no state, checks or rollout. */
+const SCENARIOS = {
+  firstDeployment: `0 → ${NODES} nodes, until all respond`,
+  noChange: `${NODES} nodes, without a change`,
+  scaleUp: `${NODES} → ${NODES + 1} nodes, without the time of a run that changes nothing`,
+};
 const RESPONSE_TIMEOUT_MS = 180_000;
 
 /** Times of this site and of the program it is compared with, measured one after the other. */
@@ -54,9 +55,8 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 export function formatBenchmarkRow(
   label: string,
   otherName: string,
-  target: number | undefined,
   pairs: Pair[],
-  unit = "s",
+  { target, unit = "s" }: { target?: number; unit?: string } = {},
 ): string[] {
   const median = (select: (pair: Pair) => number) => quantile(pairs.map(select), 0.5);
   const ratio = median(([site, other]) => site / other);
@@ -125,6 +125,7 @@ async function compareDeployments(stack: Stack, url: string): Promise<string[][]
   const up = (nodes: number) => `up --detach --build --scale webapp=${nodes}`;
   const rounds: Record<"site" | "other", Durations>[] = [];
   for (let round = 0; round < ROUNDS; round++) {
+    progress.show(`Docker Compose, round ${round + 1} of ${ROUNDS}`);
     await stack.destroy({ onEvent: () => undefined });
     const site = await measure(url, (nodeCount) => deploy(stack, { nodeCount }));
     const other = await measure(composeUrl, (nodes) => compose(up(nodes))).finally(() =>
@@ -132,6 +133,7 @@ async function compareDeployments(stack: Stack, url: string): Promise<string[][]
     );
     rounds.push({ site, other });
   }
+  progress.show("Docker Compose, a new version under load");
   await deploy(stack, { nodeCount: 2 });
   const site = await measureUpdate(url, () => deploy(stack, { appEnv: '{"VERSION":"2"}' }));
   await compose(up(2));
@@ -139,12 +141,12 @@ async function compareDeployments(stack: Stack, url: string): Promise<string[][]
     compose("down --timeout 1"),
   );
   const versions = [
-    formatBenchmarkRow("a new version of 2 nodes", "Compose", 5, [[site.seconds, other.seconds]]),
+    formatBenchmarkRow("a new version of 2 nodes", "Compose", [[site.seconds, other.seconds]]),
     [`lost requests, at ${REQUEST_RATE} per second`, site.lost, `Compose: ${other.lost}`, "", ""],
   ];
-  const deployments = Object.entries(SCENARIOS).map(([scenario, [label, target]]) => {
+  const deployments = Object.entries(SCENARIOS).map(([scenario, label]) => {
     const pairs = rounds.map(({ site, other }): Pair => [site[scenario], other[scenario]]);
-    return formatBenchmarkRow(label, "Compose", target, pairs);
+    return formatBenchmarkRow(label, "Compose", pairs);
   });
   return [...deployments, ...versions];
 }
@@ -154,19 +156,15 @@ async function compareWithPlainProgram(): Promise<string[][]> {
   const rounds = await timePulumi(STACK);
   return PULUMI_JOBS.map(([job, label, target]) => {
     const pairs = rounds.map(({ site, plain }): Pair => [site[job], plain[job]]);
-    return formatBenchmarkRow(label, "plain program", target, pairs);
+    return formatBenchmarkRow(label, "plain program", pairs, { target });
   });
 }
 
+/** This has no target, because the minimal file has none of the site's features. */
 async function compareWithMinimalConfig(url: string): Promise<string[]> {
   const pairs = await measureBalancerCpu({ container: `${STACK}-ha`, url });
-  return formatBenchmarkRow(
-    "HAProxy's CPU time per request",
-    "minimal haproxy.cfg",
-    1.15,
-    pairs,
-    "µs",
-  );
+  const label = "HAProxy's CPU time per request";
+  return formatBenchmarkRow(label, "minimal haproxy.cfg", pairs, { unit: "µs" });
 }
 
 export default command({
@@ -182,9 +180,17 @@ export default command({
     await withTemporarySite(context, stack, { nodePorts: 0 }, async ({ url }) => {
       const header = ["", "this site", "compared with", "ratio", "target"];
       const rows = [
-        ...(await compareWithPlainProgram()),
-        await compareWithMinimalConfig(url),
-        ...(await compareDeployments(stack, url)),
+        ...(await progress.during(
+          "Comparison 1 of 3",
+          "a plain Pulumi program",
+          compareWithPlainProgram,
+        )),
+        await progress.during("Comparison 2 of 3", "a minimal haproxy.cfg", () =>
+          compareWithMinimalConfig(url),
+        ),
+        ...(await progress.during("Comparison 3 of 3", "Docker Compose", () =>
+          compareDeployments(stack, url),
+        )),
       ];
       console.log(formatTable(header, rows).join("\n"));
     });

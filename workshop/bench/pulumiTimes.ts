@@ -12,6 +12,7 @@ import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { findCli } from "../../tools/launcher/findCli";
 import { buildEngineEnv, findOfficialProvider } from "../../tools/setup/officialProvider";
 import { cache, programFolder, project, settingsOf } from "../../tools/setup/paths";
+import { progress } from "../../tools/setup/progress";
 import { writeStackConfig } from "../../tools/stack/stackConfig";
 
 const ROUNDS = 9;
@@ -77,6 +78,7 @@ export async function timePulumi(stack: string): Promise<Record<"site" | "plain"
     await time(plain, up, 2);
     const rounds = [];
     while (rounds.length < ROUNDS) {
+      progress.show(`a plain Pulumi program, round ${rounds.length + 1} of ${ROUNDS}`);
       rounds.push({ site: await timeJobs(site), plain: await timeJobs(plain) });
     }
     return rounds;

@@ -10,12 +10,13 @@ test("a quantile is the smallest value that this fraction of the values does not
 });
 
 test("the benchmark shows the median durations, the median ratio and whether it meets the target", () => {
+  const pairs: [number, number][] = [
+    [3, 1],
+    [2, 2],
+    [4, 2],
+  ];
   const rows = [2, 1.9, undefined].map((target) =>
-    formatBenchmarkRow("deploy", "peer", target, [
-      [3, 1],
-      [2, 2],
-      [4, 2],
-    ]),
+    formatBenchmarkRow("deploy", "peer", pairs, { target }),
   );
   expect(rows).toEqual([
     ["deploy", "3.0 s", "peer: 2.0 s", "2.00", "at most 2"],
