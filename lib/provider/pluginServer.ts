@@ -256,7 +256,9 @@ async function serve(
       refreshing.add(context.urn);
       const state = unpack(request.getProperties());
       const inputs = unpack(request.getInputs());
-      if (!request.getInputs()) throw unsupported(`the import of ${context.id}`);
+      // An import has no inputs, but neither have some `lab:` resources, which nobody imports.
+      const isImport = !inputs && !parseUrn(context.urn).type.startsWith("lab:");
+      if (isImport) throw unsupported(`the import of ${context.id}`);
       const actual = type.read ? await type.read(inputs ?? {}, context).catch(ignoreNotFound) : {};
       if (actual === undefined) return new rpc.ReadResponse();
       const { outputs, ...changed } = actual as { outputs?: object };
