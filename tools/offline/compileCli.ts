@@ -40,7 +40,7 @@ export async function compileCli(cwd: string): Promise<void> {
 
 /** Large modules that are needed only by packages that the offline CLI leaves out. */
 const UNUSED =
-  /^\t((?:cloud\.google\.com|github\.com\/(?:alecthomas|envoyproxy|GoogleCloudPlatform|googleapis|pb33f)|google\.golang\.org\/(?:api|genproto)(?= ))\S*)/gm;
+  /^\t((?:cloud\.google\.com|github\.com\/(?:alecthomas|cloudflare|envoyproxy|GoogleCloudPlatform|googleapis|pb33f)|google\.golang\.org\/(?:api|genproto)(?= ))\S*)/gm;
 
 /** Replaces the modules in {@link UNUSED} with empty ones, because Go would otherwise download them all. */
 function stubUnusedModules(cwd: string): void {
