@@ -112,6 +112,12 @@ test("a project from `init` has the provider entry that the manual names for it"
   expect(files.find(({ path }) => path === "Pulumi.yaml")!.text).toContain(entry);
 });
 
+test("the changelog gives an older project the `runtime` that `init` writes", () => {
+  const [runtime] = /^runtime:\n(?: .*\n)+/m.exec(read("CHANGELOG.md"))!;
+  const files = buildProjectFiles("dynamic-scaling-lab", { name: "lab" });
+  expect(files.find(({ path }) => path === "Pulumi.yaml")!.text).toContain(runtime);
+});
+
 test("the guide shows the compose file of the example, which the tests deploy", () => {
   expect(read("docs/your-app.md")).toContain(read("docs/example/compose.yaml"));
 });
