@@ -122,7 +122,7 @@ describe("Pulumi's internals", () => {
         lab.stack,
       ]);
     } finally {
-      await run(lab, `rm link && pulumi stack select ${lab.stack} && pulumi stack rm second --yes`);
+      await run(lab, `rm link && pulumi stack rm second --yes && pulumi stack select ${lab.stack}`);
     }
   });
 
