@@ -58,6 +58,8 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
     expect(output).toMatch(
       /group1 .*\n.*error: spare[12]'s application keeps crashing: exitcode 1\n[^]*Error: never starts\n[^]*No node was replaced\./,
     );
+    // The cause is in the application, so Pulumi must not quote the program's source.
+    expect(output).not.toMatch(/\.ts:\d+/);
   });
   expect(first.lost).toEqual([]);
   expect(await identities()).toEqual(untouched);
