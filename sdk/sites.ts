@@ -8,6 +8,7 @@ import { mapValues } from "../hosting/compose/model";
 import type { SiteImageInputs } from "../hosting/resources/siteImage";
 import main from "../index";
 import { isInline, isMocked, isKnown } from "../lib/pulumi/internals/runtime";
+import { omitOwnRecords } from "../lib/pulumi/internals/stackTraces";
 import { awaitOutputs } from "../lib/pulumi/outputs";
 import { checkKeys } from "../lib/settings/configKeys";
 import { findExposedState } from "../lib/settings/exposedState";
@@ -62,6 +63,7 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     refuseExposedState(name);
     super(`lab:index:${type}`, name, hideSecrets(args), opts);
     registerSite(this, name);
+    omitOwnRecords();
     const declared = declareIn(this, type, name, args, define(this));
     // The commands find the outputs in the state. Pulumi also waits for them before it considers the program complete.
     this.registerOutputs(declared.then(({ outputs }) => outputs));
