@@ -44,16 +44,16 @@ async function listObjects(): Promise<string[]> {
   ].sort();
 }
 
-/** @param replaced the only container that may be replaced */
-async function expectKept(pulumi: string, replaced?: string): Promise<void> {
+/** @param replaced the only containers that may be replaced, in alphabetical order */
+async function expectKept(pulumi: string, replaced: string[] = []): Promise<void> {
   const visits = await visit();
   const preview = await user.run(`${pulumi} preview`);
   const removals = [...preview.matchAll(/^ [-+ ]{2} \S+:\S+ (\S+) (?:replace|delete)/gm)];
-  expect([...new Set(removals.map(([, name]) => name))]).toEqual(replaced ? [replaced] : []);
+  expect([...new Set(removals.map(([, name]) => name))].sort()).toEqual(replaced);
   await user.run(`${pulumi} up`);
   const after = await listObjects();
   const changed = before.filter((object) => !after.includes(object));
-  expect(changed).toEqual(replaced ? [expect.stringContaining(`${replaced} `)] : []);
+  expect(changed.map((object) => object.split(" ")[0])).toEqual(replaced.map((name) => `/${name}`));
   expect(after).toHaveLength(before.length);
   before = after;
   expect(await visit()).toBeGreaterThan(visits);
@@ -90,7 +90,8 @@ scenario("the released program keeps its database through each upgrade step", (t
       "Pulumi.yaml": user.read("Pulumi.yaml") + plugins,
       "index.ts": user.read("index.ts").replace(": number", ""),
     });
-    await expectKept("npx pulumi", `${NAME}-ha`);
+    // Both run the package's images.
+    await expectKept("npx pulumi", [`${NAME}-ha`, `${NAME}-logs`]);
   });
 
   test.step("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
