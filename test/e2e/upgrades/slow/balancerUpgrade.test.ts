@@ -74,6 +74,8 @@ describe("the example site", () => {
     extractRelease(commit, installed);
     // A package has neither of these files.
     for (const file of ["package-lock.json", "tsconfig.json"]) rmSync(join(installed, file));
+    // Their `init` wrote no `nodeargs`, and the project has to work without the changelog's optional step.
+    site.edit("infra/Pulumi.yaml", /^ +nodeargs: .*\n/m, "");
     // Those releases publish the nodes' ports by default, and closing them would replace the node.
     site.configure({ nodePorts: 0 });
     await site.type("npx scaling-lab start");
