@@ -170,7 +170,7 @@ async function compareWithMinimalConfig(url: string): Promise<string[]> {
 export default command({
   about: "Compares its speed with Compose, a plain Pulumi program and a minimal HAProxy.",
   details:
-    "All are measured in one run, because durations depend on the machine. Takes about 15 minutes, and prints a table.",
+    "All are measured in one run, because durations depend on the machine. Takes about 10 minutes, and prints a table.",
   supports: "independent",
   touches: ["temporary", "machine"],
   options: {},
