@@ -41,7 +41,7 @@ type Pair = [site: number, other: number];
 type Durations = Record<string, number>;
 
 /** Returns the duration of `work` in seconds. */
-async function timed(work: () => Promise<unknown>): Promise<number> {
+export async function timed(work: () => Promise<unknown>): Promise<number> {
   const began = performance.now();
   await work();
   return (performance.now() - began) / 1000;

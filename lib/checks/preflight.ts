@@ -1,6 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
 import { isReviewDryRun } from "../engine/pretend";
-import { isMocked } from "../pulumi/internals/runtime";
 import { listCliWarnings } from "../pulumi/versions";
 import type { LabConfig } from "../settings/labConfig";
 import { listConfigWarnings } from "../settings/readConfig";
@@ -29,6 +28,7 @@ import { lacksIpv6, listIpv6Warnings } from "./ipv6";
 import { refuseLostState } from "./lostState";
 import { checkNeighbours } from "./neighbours";
 import { listLostImages } from "./userImages";
+import { usesEngine } from "./usesEngine";
 
 /** The common checks, in the order of their messages. */
 const CHECKS: Check[] = [
@@ -65,7 +65,7 @@ export async function preflight(
     const files = planner.checkFiles?.(site);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
-    if (isReviewDryRun || isMocked()) {
+    if (!usesEngine()) {
       const template = await checkTemplate(site, recorded);
       problems.push(...template.problems);
       if (isReviewDryRun) warnings.push(...template.warnings);

@@ -1,5 +1,6 @@
 /** Compares two waits of the lab with the same command without them. `npx scaling-lab bench` compares it with other tools. */
 import { quantile } from "../../tools/live/load";
+import { timed } from "../../workshop/bench";
 import { LabCheckout } from "../support/lab/checkout";
 import { awaitAgreement } from "../support/lab/cluster";
 
@@ -11,12 +12,6 @@ beforeAll(async () => {
   await lab.up();
 });
 afterAll(() => lab.remove());
-
-async function time(work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return (performance.now() - began) / 1000;
-}
 
 /** Takes turns, and prints the median durations. @returns the median ratio of the first to the second */
 async function compare(first: () => Promise<number>, second: () => Promise<number>) {
@@ -32,7 +27,7 @@ test("a drained node stops in half the time of one that may still get requests",
   const node = lab.container("s2");
   const stop = async (isDrained: boolean) => {
     if (isDrained) await node.kill({ signal: "SIGUSR1" });
-    const seconds = await time(() => node.stop());
+    const seconds = await timed(() => node.stop());
     await node.start();
     await awaitAgreement(lab);
     return seconds;
@@ -45,7 +40,7 @@ test("a drained node stops in half the time of one that may still get requests",
 });
 
 test("an edit of app.ts makes the next preview at most half as long again", async () => {
-  const preview = () => time(() => lab.succeed("preview", "--stack", lab.stack));
+  const preview = () => timed(() => lab.succeed("preview", "--stack", lab.stack));
   let edits = 0;
   const previewEdit = () => {
     lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, `hello: "edit${++edits}"`);

@@ -88,10 +88,10 @@ test("a broken version replaces nothing, and the message names the argument", as
   user.write({
     "index.ts": text.replace("port: 8000", "port: 8001, settings: { readyTimeout: 10 }"),
   });
-  const output = await run("pulumi up").catch(({ message }: Error) => message);
-  expect(output).toContain("set the argument port to 8000");
+  const update = run("pulumi up");
+  await expect(update).rejects.toThrow("set the argument port to 8000");
   // The cause is in the arguments, so Pulumi must not quote the package's source.
-  expect(output).not.toMatch(/dynamic-scaling-lab\/\S+\.ts:\d+/);
+  await expect(update).rejects.not.toThrow(/dynamic-scaling-lab\/\S+\.ts:\d+/);
   user.write({ "index.ts": text });
   expect(await listNodes()).toEqual(before);
   expect(await visit()).toBeGreaterThan(0);
